@@ -11,8 +11,8 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// Action is a split or a dividend from the columns of the prices or from [Options.Actions], or a
-// gap in the prices that looks like a split.
+// Action is a split or a dividend from the columns of the prices, from their adjusted close or from
+// [Options.Actions], or a gap in the prices that looks like a split.
 type Action struct {
 	Symbol market.Symbol
 	Series int       // index into Summary.Symbols, or -1 with ActionUnknownSymbol
@@ -74,6 +74,10 @@ type symbolActions struct {
 	confirmed bool                      // the adjusted close has confirmed a dividend as listed
 	misscaled bool                      // the prices fall on the ex-dates, but by other amounts
 	evidence  *dividendEvidence         // shared by the symbols of a vendor; nil without actions
+
+	paysListed bool        // a file or a column lists dividends, so none is derived
+	distrusted bool        // the adjusted close has too many flaws
+	badSteps   []flawedRow // of the adjusted close
 }
 
 // setActions sets s.Actions, in order of time.
@@ -82,7 +86,7 @@ func (s *Summary) setActions(tallies []tally, o Options) error {
 		return err
 	}
 	unknown, omitted := o.Actions.unknown(s.Symbols)
-	all, placed, gaps := make([]symbolActions, len(tallies)), 0, 0
+	all, placed, steps := make([]symbolActions, len(tallies)), 0, 0
 	for n := range tallies {
 		t, y := &tallies[n], &all[n]
 		if t.actions.err != nil {
@@ -91,21 +95,40 @@ func (s *Summary) setActions(tallies []tally, o Options) error {
 		*y = symbolActions{actionTally: &t.actions, series: &s.Symbols[n], file: t.file, layout: t.file.adjustment(), stated: o.PriceBasis}
 		y.closeDay()
 		omitted += y.placeOutside(max(4, min(1000, maxUnusedActions/len(tallies))))
-		placed, gaps = placed+len(y.placed), gaps+len(y.gaps)
+		y.deriveSplits()
+		if placed += len(y.placed); !y.paysListed {
+			steps += len(y.factors.plateaus)
+		}
 	}
 	judgeActions(all)
-	s.Actions = slices.Grow(s.Actions, placed+gaps+len(unknown))
+	s.Actions = slices.Grow(s.Actions, placed+steps+len(unknown))
+	unlisted, example := 0, market.Symbol("")
 	for n := range all {
-		s.Actions = all[n].appendSuspects(all[n].appendActions(s.Actions, n), n)
+		y := &all[n]
+		y.deriveDividends()
+		if count := y.unlistedDividends(); count > 0 {
+			unlisted, example = unlisted+count, cmp.Or(example, y.series.Symbol)
+		}
+		s.Actions = y.appendActions(s.Actions, n)
+		for _, j := range y.suspects(n) {
+			own := listedAction{line: uint32(j.line), date: j.date, split: j.split}
+			s.Actions = append(s.Actions, (&placedAction{listedAction: own, opening: j.opening, status: ActionSuspected}).action(y.series.Symbol, n))
+			s.jumps = append(s.jumps, j)
+		}
+		s.badSteps = append(s.badSteps, y.badSteps...)
 		tallies[n].actions, all[n] = actionTally{}, symbolActions{} // frees them while s.Actions fills
 	}
 	s.Actions = append(s.Actions, unknown...)
 	slices.SortStableFunc(s.Actions, func(a, b Action) int { return cmp.Compare(a.Time, b.Time) })
-	s.Notices = append(s.Notices, o.Actions.notices()...)
+	s.Notices = slices.Concat(s.Notices, o.Actions.notices(), s.describeBadSteps())
+	if unlisted > 0 {
+		s.Notices = append(s.Notices, fmt.Sprintf("dividends that only the adjusted close shows were not paid, because their symbol has listed ones: "+
+			"%d, the first for %s; list all of a symbol's dividends, or none", unlisted, example))
+	}
 	if omitted > 0 {
 		s.Notices = append(s.Notices, fmt.Sprintf("--actions has %d further actions of symbols or dates without prices, which the other notices do not count", omitted))
 	}
-	if placed == 0 && o.PriceBasis+o.DividendBasis != "" {
+	if len(s.Actions) == len(unknown) && o.DividendBasis != "" {
 		s.Notices = append(s.Notices, "the stated basis has no effect, because no file has a split or dividend of these symbols")
 	}
 	return nil
@@ -213,12 +236,15 @@ const dateSlack = 3 * day
 
 const noteOverridden = "the value in --actions differs, and is used"
 
+// byDateAndKind puts the dividends of a date before its splits.
+func byDateAndKind(a, b placedAction) int {
+	return cmp.Or(cmp.Compare(a.listedAction.date, b.listedAction.date), cmp.Compare(min(a.split, 1), min(b.split, 1)))
+}
+
 // markDuplicates orders the actions, and keeps one of those that repeat each other. A file of actions
 // has priority over a column. Dividends of different amounts are left to settleOverlaps.
 func (y *symbolActions) markDuplicates() {
-	slices.SortStableFunc(y.placed, func(a, b placedAction) int {
-		return cmp.Or(cmp.Compare(a.listedAction.date, b.listedAction.date), cmp.Compare(min(a.split, 1), min(b.split, 1)))
-	})
+	slices.SortStableFunc(y.placed, byDateAndKind)
 	from := 0
 	for n := range y.placed {
 		for y.placed[n].listedAction.date-y.placed[from].listedAction.date > dateSlack {

@@ -145,7 +145,7 @@ func (y *symbolActions) judgeSplit(c splitCase) bool {
 		price = c.fresh
 		y.checkFit(c, price, c.ifRaw)
 	case c.long && !c.shows(c.fall()) && c.shows(float64(c.open)/float64(c.close)) && cmp.Or(y.stated, Raw) == Raw:
-		c.status, c.note = ActionConflict, "it falls inside a bar, whose prices mix old and new shares; use daily bars, or --adjusted"
+		c.status, c.note = ActionConflict, "it falls inside a bar, whose prices mix old and new shares; use daily bars"
 		return true
 	default:
 		price = y.decidingPrice(c)
@@ -284,50 +284,4 @@ func (y *symbolActions) moveToGap(c splitCase) bool {
 		return true
 	}
 	return false
-}
-
-// appendSuspects appends the gaps that no action explains and that look like a split.
-func (y *symbolActions) appendSuspects(out []Action, series int) []Action {
-	paid := map[market.Timestamp]bool{}
-	for n := range y.placed {
-		if a := &y.placed[n]; a.status == ActionApplies && a.dividend > a.before/10 {
-			paid[a.time] = true
-		}
-	}
-	for _, gap := range y.gaps {
-		if ratio := gap.likelySplit(); ratio != 0 && !y.splitRows[gap.time] && !paid[gap.time] {
-			own := listedAction{line: uint32(gap.line), date: gap.date, split: int64(math.Round(ratio * 1e9))}
-			out = append(out, (&placedAction{listedAction: own, opening: gap, status: ActionSuspected}).action(y.series.Symbol, series))
-		}
-	}
-	return out
-}
-
-var usualRatios = []float64{1.5, 2, 3, 4, 5, 6, 7, 8, 10, 12, 15, 20, 25, 30, 40, 50, 100}
-
-// likelySplit returns the ratio of the split that the gap looks like, or 0. A crash or a takeover
-// seldom lands on a usual ratio, and the day that follows it is far from calm.
-func (o *opening) likelySplit() float64 {
-	move, certain := o.fall(), o.adjustedStep != 0 && distance(o.adjustedStep, 1) > math.Log(1.45)
-	if certain {
-		move = o.adjustedStep
-	}
-	size := max(move, 1/move)
-	ratio := slices.MinFunc(usualRatios, func(a, b float64) int { return cmp.Compare(distance(a, size), distance(b, size)) })
-	if size > 120 {
-		ratio = min(math.Round(size), maxRatio)
-	}
-	calm := float64(o.high) < 1.12*float64(o.low) && distance(size, 1) > 10*o.noise()
-	switch {
-	case certain:
-	case o.daysSince > 10:
-		return 0
-	case size >= 3.7:
-	case !calm, distance(ratio, size) > 0.08*math.Log(ratio), ratio == 1.5 && (move < 1 || o.high == o.low):
-		return 0
-	}
-	if move < 1 {
-		return 1 / ratio
-	}
-	return ratio
 }

@@ -57,6 +57,7 @@ type actionTally struct {
 	placed  []placedAction
 	gaps    []*opening
 	first   *opening // nil without earlier actions
+	factors factorTally
 	err     error
 
 	today    opening
@@ -133,6 +134,11 @@ func (t *actionTally) openDay(c *cursor, open, last market.Price) {
 	t.describe(&t.today, c, open, last) // in place, which saves a copy for each daily bar
 	t.today.date, t.today.long = date, through > date
 	t.distinct = t.distinct || c.actions.adjusted > 0 && max(c.actions.adjusted-last, last-c.actions.adjusted) > last/1000
+	if c.actions.adjusted > 0 {
+		if begun := t.factors.add(c.actions.adjusted, last); begun != nil {
+			begun.opening = t.keep()
+		}
+	}
 	if len(t.pending) > 0 {
 		t.placePending(date, through)
 	}

@@ -31,6 +31,7 @@ const (
 	colSide
 	colBuyerMaker
 	colID
+	colMultiplier
 	colDividend
 	colSplit
 	colAdjusted // the adjusted close, beside the close
@@ -63,6 +64,7 @@ var roleNames = [numRoles][]string{
 	colSide:       strings.Fields("side takerside aggressor aggressorside"),
 	colBuyerMaker: strings.Fields("buyer_maker isbuyermaker"),
 	colID:         strings.Fields("id tradeid aggtradeid trdmatchid"),
+	colMultiplier: strings.Fields("multiplier pointvalue bigpointvalue"),
 	colDividend:   strings.Fields("dividend dividends dividendamount exdividend divcash cashdividend"),
 	colSplit:      strings.Fields("split splits stocksplits stocksplit splitratio splitcoefficient splitfactor"),
 	colAdjusted:   {"adjusted"},
@@ -374,6 +376,8 @@ func layoutOf(format string, header, names []string, first [][]byte, pairs map[r
 	width := max(min(len(header), len(first)), slices.Max(g.columns[:])+1)
 	l := &layout{format: cmp.Or(format, vendorOf(header)), kind: kind, header: header, groups: []group{g}, width: width}
 	l.minguo = hasMinguoYears(header)
+	publisher, _ := strconv.Atoi(string(cellAt(first, slices.Index(header, "publisher_id")))) // 0 is no publisher
+	l.derivatives = vendorOf(header) == formatDatabento && listsDerivatives(publisher)
 	if _, chosen := pairs[colClose]; !chosen && isAdjusted(header, c[colClose]) && c.has(colOpen) {
 		l.assumed = append(l.assumed, noteOnlyAdjusted)
 	}

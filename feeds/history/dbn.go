@@ -249,7 +249,11 @@ func (d *dbnSource) decode(b []byte, r *record) (bool, error) {
 	if max(r.Price, r.Open, r.High, r.Low, r.Close) == dbnNoPrice {
 		return false, nil
 	}
-	return true, d.pass.setSymbol(r, d.symbolAt(le.Uint32(b[4:]), r.key))
+	if err := d.pass.setSymbol(r, d.symbolAt(le.Uint32(b[4:]), r.key)); err != nil {
+		return true, err
+	}
+	d.pass.symbols[r.symbol].derivative = listsDerivatives(int(le.Uint16(b[2:])))
+	return true, nil
 }
 
 func (d *dbnSource) symbolAt(id uint32, t int64) []byte {

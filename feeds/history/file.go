@@ -30,6 +30,7 @@ type file struct {
 	symbol      market.Symbol // of rows that name none
 	venue       market.Venue  // see ScanVenues
 	multiSymbol bool          // rows name their symbol
+	derivatives bool          // the rows are of futures or options
 	newSource   func(*stream, *pass) (source, error)
 
 	// head is the start of the file, if that is uncompressed. It is set only during detection, which

@@ -89,8 +89,13 @@ func withAdvice(err error) error {
 // CheckRows returns an error if a flawed row was skipped between from and until, which is exclusive
 // and 0 for no limit. Both apply to the start of a bar. Earlier rows count as warm-up, and are an
 // error only if more than a tenth of all rows were skipped. Use it with [SkipBadRows] to accept only
-// the flawed rows that cannot be traded on.
+// the flawed rows that cannot be traded on. A step of the adjusted close that no action can explain
+// is a flaw too.
 func (s Summary) CheckRows(from, until market.Timestamp) error {
+	return cmp.Or(s.checkSkipped(from, until), s.CheckSteps(from, until))
+}
+
+func (s *Summary) checkSkipped(from, until market.Timestamp) error {
 	var first *flawedRow
 	inside, earlier := s.skipped-int64(len(s.flawed)), int64(0)
 	for i := range s.flawed {

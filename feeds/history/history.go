@@ -71,6 +71,10 @@ type Summary struct {
 	wrong   [][]wrongPrice // by Row.Series
 	flawed  []flawedRow
 	skipped int64 // flawed rows, of which flawed holds the first
+
+	badSteps []flawedRow // of adjusted closes; these rows were delivered
+	jumps    []jump
+	volumes  []volumeTally // by Row.Series
 }
 
 // Series describes the rows of one symbol.
@@ -90,6 +94,11 @@ type Series struct {
 	// Zone is the time zone of the symbol's days: Options.Timezone, or else the zone of its calendar
 	// or of the file's vendor, or else one with the UTC offsets of the rows, or else UTC.
 	Zone *time.Location
+	// ZoneAssumed is set if the rows have times of day without a zone, which were read as UTC.
+	ZoneAssumed bool
+	// Derivative is set for what the files show to be a future or an option.
+	Derivative bool
+	Multiplier market.Factor // from the column of that role; 0 without one
 }
 
 // Gap is a period without data for a symbol: any time between two consecutive bars, or more than an

@@ -31,7 +31,7 @@ func countingFlaws(o Options, read func(Options) (Summary, error)) (Summary, err
 	}
 	o.BadRows = SkipBadRows
 	s, err := read(o)
-	if err = cmp.Or(err, s.CheckRows(0, 0)); err != nil {
+	if err = cmp.Or(err, s.checkSkipped(0, 0)); err != nil {
 		return Summary{}, err
 	}
 	for _, f := range s.files { // for Summary.Open
@@ -162,6 +162,9 @@ func (s *Summary) add(t *tally) (err error) {
 	if y.Last.After(s.Last) {
 		s.Last = y.Last
 	}
+	t.volumes.endRun()
+	t.volumes.none = y.Volume.IsZero() || t.file.countsTicks() || hasNoMarketVolume(y.Symbol)
+	s.volumes = append(s.volumes, t.volumes)
 	s.Start, s.End = min(s.Start, y.Start), max(s.End, y.End)
 	s.Symbols, s.Rows, s.Gaps = append(s.Symbols, y), s.Rows+y.Rows, s.Gaps+y.Gaps
 	s.LongestGaps = keepLongest(append(s.LongestGaps, gaps...))
@@ -185,7 +188,9 @@ type tally struct {
 	zone                    zoneTally
 	prices                  priceCheck
 	actions                 actionTally
+	volumes                 volumeTally
 	file                    *file // of the first row
+	sized                   bool  // that file has bars with a volume column
 	saturdays               bool  // the symbol trades at weekends
 }
 
@@ -197,10 +202,15 @@ func newTally(c *cursor) tally {
 	if c.Kind == Bars {
 		start = c.Start
 	}
+	named := &c.pass.symbols[c.symbol]
 	return tally{
-		Series: Series{Symbol: c.Symbol, Venue: c.file.venue, Kind: c.Kind, Start: start, End: start, Tick: cent, Lot: market.Unit},
-		first:  c.stamp, last: c.stamp, firstOffset: c.offset, lastOffset: c.offset,
-		file: c.file, actions: actionTally{pending: c.file.options.Actions.of(c)},
+		Series: Series{
+			Symbol: c.Symbol, Venue: c.file.venue, Kind: c.Kind, Start: start, End: start, Tick: cent, Lot: market.Unit,
+			ZoneAssumed: c.file.needsZone(), Derivative: c.file.isDerivative(named), Multiplier: named.multiplier,
+		},
+		first: c.stamp, last: c.stamp, firstOffset: c.offset, lastOffset: c.offset,
+		sized: c.Kind == Bars && (c.file.columns == nil || c.file.columns["volume"] != ""),
+		file:  c.file, actions: actionTally{pending: c.file.options.Actions.of(c)},
 		zone: zoneTally{named: c.displayZone(), spans: []offsetSpan{{c.stamp, c.stamp, c.offset}}},
 	}
 }
@@ -238,6 +248,9 @@ func (t *tally) add(c *cursor) (fits bool) {
 		t.addQty(c.AskQty)
 	}
 	t.addQty(c.Qty)
+	if (c.Qty == 0 || t.volumes.moving > 0) && t.sized {
+		t.volumes.add(c)
+	}
 	t.prices.add(c, &t.Series)
 	shift := int64(c.offset) * second
 	if int64(from-t.End) > tolerance {

@@ -78,6 +78,7 @@ func leanLayout(rows []headRow, from origin) (*layout, error) {
 		l.exponent, l.assumed = -4, []note{noteLeanPrices}
 	}
 	l.interval = leanInterval(rows, from.input)
+	l.derivatives = class == "future" && (market != "" || leanFuture.MatchString(stem(from.base())))
 	if err := l.setLeanZone(class, market, stem(from.base())); name == nil || err != nil {
 		return l, err
 	}

@@ -50,6 +50,9 @@ type Options struct {
 	// dividends of Actions and of columns are Raw or SplitAdjusted (--dividend-basis). A stated basis
 	// holds even if the prices contradict it, which sets Action.Doubt.
 	PriceBasis, DividendBasis Basis
+	// AcceptJumps takes a jump that looks like a split or a change of unit as a move of the price
+	// (--accept-jumps); see [Summary.CheckJumps].
+	AcceptJumps bool
 	// BadRows says what to do with a row whose prices, time or number of cells are invalid
 	// (--bad-rows): [SkipBadRows], or [RepairBadRows], which skips the rows that it cannot repair.
 	// By default such a row is an error.

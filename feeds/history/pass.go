@@ -23,6 +23,7 @@ type record struct {
 	line   int64
 	symbol int32 // index in pass.symbols
 	offset int32 // of the stamp, in seconds east of UTC
+	blank  bool  // the cell of the volume is empty
 
 	actions rowActions
 }
@@ -39,6 +40,9 @@ type symbolState struct {
 	text      string     // as written
 	key, line int64      // of its last row
 	carried   rowActions // of rows that keepRegular left out
+
+	derivative bool
+	multiplier market.Factor // 0 until a row states it
 }
 
 // pass is one reading of a file, in the order of the file.

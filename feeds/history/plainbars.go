@@ -44,7 +44,7 @@ func (t *tableSource) usePlainBars() {
 	case !isText || text.sep == ' ' || text.sep == t.mark || text.eol != '\n' || o.general,
 		t.kind != Bars || len(t.groups) > 1 || g.symbol != "" || slices.Min(g.columns[colOpen:colClose+1]) < 0,
 		slices.Max(g.columns[:]) >= t.width || t.width > len(t.header) || isValue([]byte(t.header[g.columns[colClose]])),
-		t.exponent != 0 || g.turnover != 0 || o.Adjusted && g.has(colAdjusted):
+		t.exponent != 0 || g.turnover != 0 || g.has(colMultiplier) || o.Adjusted && g.has(colAdjusted):
 		return
 	}
 	p := &plainBars{text: text.scanner, mark: t.mark, cells: make([][]byte, t.width)}
@@ -117,7 +117,7 @@ func (t *tableSource) nextPlain(r *record) bool {
 	if v[colClose] < v[colLow] || v[colSplit] != 0 && v[colSplit] != 1e9 || !isDigit(line[0]) && isFooterLabel(p.cells[0]) {
 		return false
 	}
-	r.stamp, r.key, r.offset, r.length, r.symbol = v[colTime], v[colTime], 0, 0, 0
+	r.stamp, r.key, r.offset, r.length, r.symbol, r.blank = v[colTime], v[colTime], 0, 0, 0, false
 	if g.has(colSymbol) && t.pass.setSymbol(r, p.cells[g.columns[colSymbol]]) != nil {
 		return false
 	}

@@ -29,9 +29,11 @@ const (
 // wrongPrice is a row with a price that is plainly wrong.
 type wrongPrice struct {
 	start, time market.Timestamp
-	place       string
+	file        *file
+	line        int64
 	what        string
 	gap         bool // a split at the row would explain it
+	unit        bool // the close jumps as by a change of unit; see Summary.CheckJumps
 }
 
 // priceJump is a close that is far from the previous one. Its what applies if it lasts, and is empty
@@ -90,7 +92,7 @@ func (p *priceCheck) examine(c *cursor, row *Row, y *Series) {
 	}
 	far := func(a, b market.Price) bool { return priceRatio(a, b) >= least && max(a-b, b-a) >= farTicks*y.Tick }
 	wrong := func(what string) wrongPrice {
-		return wrongPrice{start: row.Start, time: row.Time, place: filepath.Base(c.file.name) + ", " + c.file.place(c.line), what: what}
+		return wrongPrice{start: row.Start, time: row.Time, file: c.file, line: c.line, what: what}
 	}
 	switch {
 	case far(row.Low, min(row.Open, row.Close)):
@@ -100,6 +102,7 @@ func (p *priceCheck) examine(c *cursor, row *Row, y *Series) {
 	case far(row.Close, before):
 		p.settle()
 		p.jump = &priceJump{wrongPrice: wrong(describeJump(before, row, intraday, int64(row.Start-y.End))), from: before, to: row.Close}
+		p.jump.unit = unitHint(before, row.Close) != ""
 		p.jump.gap = !far(row.Open, row.Close) && (!intraday || int64(row.Start-y.End) >= overnight)
 	case far(row.Open, row.Close) && far(row.Open, before):
 		p.report(wrong(describeOutlier("open", row.Open, row.Close)))
@@ -123,7 +126,7 @@ func (p *priceCheck) endsSpike(row *Row) bool {
 }
 
 func (p *priceCheck) settle() {
-	if p.jump != nil && p.jump.what != "" {
+	if j := p.jump; j != nil && j.what != "" && (!j.unit || !j.file.options.AcceptJumps) {
 		p.report(p.jump.wrongPrice)
 	}
 	p.jump = nil
@@ -194,7 +197,7 @@ func (s Summary) PriceWarnings(used func(series int, start market.Timestamp) boo
 		var rows []string
 		for _, w := range found {
 			if used == nil || used(n, w.start) {
-				rows = append(rows, fmt.Sprintf("%s (%s)", w.what, w.place))
+				rows = append(rows, fmt.Sprintf("%s (%s, %s)", w.what, filepath.Base(w.file.name), w.file.place(w.line)))
 			}
 		}
 		switch more := len(rows) - mostRows; {

@@ -73,20 +73,24 @@ func (s *spool) Close() error {
 }
 
 // words lists the fields of a record that a source sets.
-func (r *record) words() [21]int64 {
+func (r *record) words() [22]int64 {
 	hi, lo := r.volume.Words()
+	var blank int64
+	if r.blank {
+		blank = 1
+	}
 	return [...]int64{
 		r.key, r.stamp - r.key, r.length, hi, int64(lo), int64(r.id), r.line, int64(r.symbol), int64(r.offset),
 		int64(r.Open), int64(r.High), int64(r.Low), int64(r.Close), int64(r.Price | r.Bid), int64(r.Ask),
-		int64(r.BidQty), int64(r.AskQty), int64(r.Aggressor), int64(r.actions.dividend), r.actions.split, int64(r.actions.adjusted),
+		int64(r.BidQty), int64(r.AskQty), int64(r.Aggressor), int64(r.actions.dividend), r.actions.split, int64(r.actions.adjusted), blank,
 	}
 }
 
 // setWords is the inverse of words.
-func (r *record) setWords(w *[21]int64, kind Kind) {
+func (r *record) setWords(w *[22]int64, kind Kind) {
 	*r = record{
 		key: w[0], stamp: w[0] + w[1], length: w[2], volume: market.NotionalFromWords(w[3], uint64(w[4])),
-		id: uint64(w[5]), line: w[6], symbol: int32(w[7]), offset: int32(w[8]),
+		id: uint64(w[5]), line: w[6], symbol: int32(w[7]), offset: int32(w[8]), blank: w[21] != 0,
 		actions: rowActions{market.Price(w[18]), w[19], market.Price(w[20])},
 		Row: Row{
 			Open: market.Price(w[9]), High: market.Price(w[10]), Low: market.Price(w[11]), Close: market.Price(w[12]),
@@ -115,7 +119,7 @@ type run struct {
 	blocks []block
 	buf    []byte
 	unread []byte
-	words  [21]int64 // of the current record; the first is its key
+	words  [22]int64 // of the current record; the first is its key
 }
 
 func (u *run) advance(s *spool) (err error) {
@@ -126,7 +130,7 @@ func (u *run) advance(s *spool) (err error) {
 		if u.buf, err = s.read(u.blocks[0], u.buf); err != nil {
 			return err
 		}
-		u.blocks, u.unread, u.words = u.blocks[1:], u.buf, [21]int64{}
+		u.blocks, u.unread, u.words = u.blocks[1:], u.buf, [22]int64{}
 	}
 	for i := range u.words {
 		delta, n := binary.Varint(u.unread)

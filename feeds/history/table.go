@@ -138,6 +138,9 @@ func (t *tableSource) decode(g *group, r *record) {
 		r.key = 0
 		return
 	}
+	if g.has(colMultiplier) {
+		t.decodeMultiplier(g, r)
+	}
 	switch t.kind {
 	case Bars:
 		t.decodeBar(g, r)
@@ -318,6 +321,7 @@ func (t *tableSource) decodeBar(g *group, r *record) {
 	if r.volume = t.size(g, colVolume); g.turnover != 0 {
 		t.unswapVolume(g, r)
 	}
+	r.blank = g.has(colVolume) && isNull(t.cells[g.columns[colVolume]])
 	t.decodeActions(g, r)
 }
 

@@ -32,6 +32,8 @@ type vendor struct {
 	midnight   int64       // see timeFormat
 	minguo     bool        // see timeFormat
 	assumed    []note
+
+	derivatives bool // the rows are of futures or options
 }
 
 // useVendor applies what the format of l specifies, where the options leave it open.
@@ -41,6 +43,7 @@ func (f *file) useVendor(l *layout) {
 		return o.Timezone != nil && (n == noteLeanZone || n == noteNinjaTrader) || o.BarTime != "" && (n == noteNinjaTrader || n == noteCoinGecko)
 	})
 	o.Timezone, o.Interval = cmp.Or(o.Timezone, l.zone), cmp.Or(o.Interval, l.interval)
+	f.derivatives = l.derivatives
 	f.endStamped = f.endStamped || l.endStamped && o.BarTime == ""
 }
 
