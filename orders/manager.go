@@ -180,6 +180,7 @@ func (m *Manager) restore() {
 	positions, held := m.machine.restoredFromTotals()
 	m.deps.Gate.Restore(positions, slices.DeleteFunc(held, m.isOwnersSale))
 	m.positions, m.lastFilled = make(map[positionKey]market.Qty, len(positions)), positionKey{}
+	m.owners.entries = 0
 	for _, v := range positions {
 		m.positions[positionKey{v.Strategy, v.Instrument}] = v.Qty
 	}
@@ -298,6 +299,9 @@ func (m *Manager) Handle(now risk.Reading, msg Message) {
 	m.flushReplies()
 	_, tick := msg.(Tick)
 	m.report(tick)
+	if f := m.deps.Events.Throttled; f != nil && (len(m.cancels.queue) > 0 || m.hasQueuedQuestions()) {
+		f()
+	}
 	if m.deps.Awaits != nil {
 		m.deps.Awaits(m.awaited())
 	}

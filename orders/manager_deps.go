@@ -312,6 +312,10 @@ type Events struct {
 	Retried func(budget int64)
 	Late    func()
 
+	// Throttled is called after each message that leaves a cancel or a status request waiting for the
+	// venue's rate limit. A later Tick sends it.
+	Throttled func()
+
 	// FeeIgnored is called for an execution report whose fee is implausible or is not in the
 	// contract's currency. The order manager estimates the fee from Deps.Fees instead.
 	FeeIgnored func(r Report)

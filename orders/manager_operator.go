@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/failshut/failshut/internal/journal"
 	"github.com/failshut/failshut/market"
@@ -327,6 +326,8 @@ func (m *Manager) applyAdjustment(v adjusted) {
 type ApplyAction struct {
 	Action   market.CorporateAction
 	Contract market.Contract
+	// Delisted closes every position at Action.Close, as a fraction, and changes nothing else.
+	Delisted bool
 	// Reply is called once, with the positions sorted by strategy, before the events of the sale of
 	// fractions. It must not block.
 	Reply func([]Entitlement, error)
@@ -348,6 +349,13 @@ func (m *Manager) applyAction(v ApplyAction) {
 		return
 	}
 	held := m.entitlements(a.Instrument)
+	if v.Delisted {
+		for n := range held {
+			held[n].Fraction = held[n].Before
+		}
+		m.closeFractions(v, held)
+		return
+	}
 	split := Adjustment{Instrument: a.Instrument, NewShares: a.NewShares, OldShares: a.OldShares}
 	if a.IsSplit() {
 		if _, _, fits := m.machine.afterSplit(split); !fits {
@@ -374,6 +382,12 @@ func (m *Manager) applyAction(v ApplyAction) {
 		}
 	}
 	m.stops.restateLevels(levels, a, v.Contract)
+	m.closeFractions(v, held)
+}
+
+// closeFractions answers v, and then closes the fraction of each position with a fill.
+func (m *Manager) closeFractions(v ApplyAction, held []Entitlement) {
+	a := v.Action
 	v.Reply(held, nil)
 	for _, e := range held {
 		if e.Fraction != 0 {
@@ -384,13 +398,31 @@ func (m *Manager) applyAction(v ApplyAction) {
 
 // entitlements returns the open positions in i, unchanged.
 func (m *Manager) entitlements(i market.Instrument) (out []Entitlement) {
-	for key, qty := range m.positions {
-		if key.instrument == i && qty != 0 {
-			out = append(out, Entitlement{Strategy: key.strategy, Before: qty, After: qty})
+	for _, strategy := range m.owners.of(m.positions) {
+		if qty := m.positions[positionKey{strategy, i}]; qty != 0 {
+			out = append(out, Entitlement{Strategy: strategy, Before: qty, After: qty})
 		}
 	}
-	slices.SortFunc(out, func(a, b Entitlement) int { return strings.Compare(a.Strategy, b.Strategy) })
 	return out
+}
+
+// positionOwners caches the strategies that have an entry in the positions, which only grow between
+// two restores. A corporate action would otherwise visit every position.
+type positionOwners struct {
+	names   []string // sorted
+	entries int      // of the positions when names was made
+}
+
+func (o *positionOwners) of(positions map[positionKey]market.Qty) []string {
+	if len(positions) != o.entries {
+		o.entries = len(positions)
+		for key := range positions {
+			if at, found := slices.BinarySearch(o.names, key.strategy); !found {
+				o.names = slices.Insert(o.names, at, key.strategy)
+			}
+		}
+	}
+	return o.names
 }
 
 // payDividend books a dividend as proceeds, or for a short position as a cost, so that the loss

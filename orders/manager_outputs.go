@@ -170,7 +170,7 @@ func (m *Manager) emit(e *Event) {
 // beginsToAddRisk reports whether a fill, which the position includes, is its order's first that
 // opens or enlarges that position. In a reversal, that is the fill which crosses zero.
 func (m *Manager) beginsToAddRisk(e *Event) bool {
-	held := m.positions[positionKey{e.Strategy, e.Instrument}] * market.Qty(e.Side.Sign())
+	held := m.position(positionKey{e.Strategy, e.Instrument}) * market.Qty(e.Side.Sign())
 	return held > 0 && (e.Cum == e.LastQty || held <= e.LastQty)
 }
 

@@ -23,6 +23,7 @@ type managerState struct {
 	listShort      bool   // the last mass status reply was incomplete
 	takeoverNumber uint64 // takeover in progress when the Manager opened, or 0
 
+	owners       positionOwners
 	lastFilled   positionKey // of the latest addPosition
 	lastPosition market.Qty  // positions[lastFilled]
 }
@@ -178,12 +179,18 @@ func (s *managerState) doubtfulStops() (stops []*order) {
 	})
 }
 
+// position returns positions[key], without hashing if key is that of the latest fill.
+func (s *managerState) position(key positionKey) market.Qty {
+	if key == s.lastFilled && key.instrument.Valid() {
+		return s.lastPosition
+	}
+	return s.positions[key]
+}
+
 // addPosition changes a position, which saturates instead of overflowing.
 func (s *managerState) addPosition(key positionKey, by market.Qty) {
-	if key != s.lastFilled || !key.instrument.Valid() {
-		s.lastFilled, s.lastPosition = key, s.positions[key]
-	}
-	s.lastPosition = sumQty(s.lastPosition, by)
+	s.lastPosition = sumQty(s.position(key), by)
+	s.lastFilled = key
 	s.positions[key] = s.lastPosition
 }
 

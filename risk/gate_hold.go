@@ -167,7 +167,7 @@ func (g *Gate) Execute(e Execution) {
 	g.turn.Add(1)
 	defer g.turn.Add(1)
 	l := g.leaf(e.Strategy, e.Instrument)
-	if !l.listed || e.Price == 0 {
+	if !l.listed || e.Price == 0 && e.Qty != 0 {
 		g.pnl.unchecked = true // the position may have no value
 	}
 	if g.bookCash(l, &e) != nil {

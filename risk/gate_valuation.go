@@ -248,7 +248,8 @@ func (g *Gate) Split(i market.Instrument, newShares, oldShares int64) {
 	correct(&r.day.From, r.positions.From)
 	correct(&r.day.Peak, r.positions.Peak)
 	correct(&r.day.Last, r.positions.Last)
-	at.window, r.unchecked, r.asked = collarWindow{}, true, 0
+	at.window, r.asked = collarWindow{}, 0
+	r.unchecked = r.unchecked || newShares != oldShares // with 1:1, no value has changed
 	for _, l := range at.leaves {
 		l.last = 0
 	}

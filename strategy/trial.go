@@ -36,6 +36,8 @@ type Trial struct {
 	Seed      uint64             // seeds all randomness and actor scheduling; 0 schedules in arrival order
 
 	NoContinuity bool // see Config.NoContinuity
+	Borrow       bool // Cash does not limit orders
+	IgnoreVolume bool // the volume of a bar does not limit its fills
 
 	// FeeInCoins is the rate of the fee on every fill. A purchase pays it from the quantity bought.
 	FeeInCoins market.Rate

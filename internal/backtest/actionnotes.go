@@ -10,16 +10,11 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/feeds/history"
-	"github.com/failshut/failshut/market"
 )
 
 // selectActions sets Result.Actions, says what the run does with them, and returns those to play.
-// instruments is indexed by series.
-func (d *Data) selectActions(r *runner, instruments []market.Instrument) (play []*history.Action, err error) {
-	traded := map[market.Instrument]bool{}
-	for _, c := range r.plan.Contracts {
-		traded[c.Instrument] = true
-	}
+// traded is indexed by series.
+func (d *Data) selectActions(r *runner, traded []bool) (play []*history.Action, err error) {
 	var earlier []*history.Action // of the warm-up
 	seen := map[history.Action]bool{}
 	for _, p := range r.plan.Strategies {
@@ -32,7 +27,7 @@ func (d *Data) selectActions(r *runner, instruments []market.Instrument) (play [
 	for n := range d.summary.Actions {
 		a := &d.summary.Actions[n]
 		hasRow := a.Time != 0
-		if a.Series >= 0 && !traded[instruments[a.Series]] || hasRow && r.settings.Until != 0 && a.Start >= r.settings.Until {
+		if a.Series >= 0 && !traded[a.Series] || hasRow && r.settings.Until != 0 && a.Start >= r.settings.Until {
 			continue
 		}
 		if a.Status == history.ActionApplies {
@@ -48,8 +43,15 @@ func (d *Data) selectActions(r *runner, instruments []market.Instrument) (play [
 	if conflicts := withStatus(all, history.ActionConflict); len(conflicts) > 0 {
 		return nil, errors.New(describeConflict(conflicts[0]))
 	}
+	if jumps := withStatus(earlier, history.ActionSuspected); len(jumps) > 0 {
+		a := jumps[0]
+		return nil, invalidf("the warm-up data of %s goes from %s to %s (%s), which looks like a %d:%d split that no file records; "+
+			"if it is one, give it with --actions; if the price really moved so, set --accept-jumps", a.Symbol, a.Close, a.Open, a.Place, a.NewShares, a.OldShares)
+	}
 	r.result.Notices = slices.Concat(r.result.Notices, inRun.notices(r.result.Actions, earlier), d.adjustedNotices())
 	r.result.Warnings = slices.Concat(r.result.Warnings, inRun.warnings(all), unknownSymbolWarning(&d.summary))
+	play = append(play, d.delistings(r, traded)...)
+	slices.SortStableFunc(play, func(a, b *history.Action) int { return cmp.Compare(a.Time, b.Time) })
 	return play, nil
 }
 
@@ -61,6 +63,9 @@ func DescribeActions(s *history.Summary) (notices, warnings []string) {
 	}
 	if conflicts := withStatus(all, history.ActionConflict); len(conflicts) > 0 {
 		warnings = []string{"A backtest " + describeConflict(conflicts[0]) + "."}
+	}
+	if err := cmp.Or(s.CheckJumps(nil), s.CheckSteps(0, 0)); err != nil {
+		warnings = append(warnings, fmt.Sprintf("A backtest would end with this error: %v.", err))
 	}
 	return beforeRun.notices(all, nil), slices.Concat(warnings, beforeRun.warnings(all), unknownSymbolWarning(s))
 }
@@ -79,6 +84,9 @@ func describeConflict(a *history.Action) string {
 
 // describeAction names an action, such as "the 2:1 split of ACME on 2024-01-31".
 func describeAction(a *history.Action) string {
+	if a.Status == actionDelisting {
+		return "the delisting of " + string(a.Symbol)
+	}
 	what := "dividend of " + a.Dividend.String() + " for"
 	if a.IsSplit() {
 		what = fmt.Sprintf("%d:%d split of", a.NewShares, a.OldShares)
@@ -157,7 +165,7 @@ func (w actionWording) notices(actions, earlier []*history.Action) (out []string
 	return out
 }
 
-// warnings names the actions in doubt, and the gaps that look like splits.
+// warnings names the actions in doubt.
 func (w actionWording) warnings(actions []*history.Action) []string {
 	var doubts [][]*history.Action // grouped by their text, splits first
 	groups := map[string]int{}
@@ -170,12 +178,15 @@ func (w actionWording) warnings(actions []*history.Action) []string {
 			}
 		}
 	}
-	suspects := firstFew(withStatus(actions, history.ActionSuspected), "gaps", func(a *history.Action) string {
-		return fmt.Sprintf("%s goes from %s to %s on %s (%s), which looks like a %d:%d split that no file records. %s treats it "+
-			"as a price move. If it is a split, give it with --actions, or use --adjusted if the file has an adjusted close.",
-			a.Symbol, a.Close, a.Open, a.Date.Format(time.DateOnly), a.Place, a.NewShares, a.OldShares, w.subject)
-	})
-	return append(firstFew(doubts, "doubts", w.doubt), suspects...)
+	const most = 5
+	var out []string
+	for _, group := range doubts[:min(len(doubts), most)] {
+		out = append(out, w.doubt(group))
+	}
+	if len(doubts) > most {
+		out[most-1] += fmt.Sprintf(" Further such doubts: %d; backtest --output json lists them.", len(doubts)-most)
+	}
+	return out
 }
 
 // doubt describes actions that have the same Doubt.
@@ -193,18 +204,6 @@ func (w actionWording) doubt(group []*history.Action) string {
 	return fmt.Sprintf("%s %s %s, and the result may be wrong: %s.", w.subject, verb, what, a.Doubt)
 }
 
-// firstFew describes the first of all, and counts the rest.
-func firstFew[T any](all []T, plural string, describe func(T) string) (out []string) {
-	const most = 5
-	for _, one := range all[:min(len(all), most)] {
-		out = append(out, describe(one))
-	}
-	if len(all) > most {
-		out[most-1] += fmt.Sprintf(" Further such %s: %d; backtest --output json lists them.", plural, len(all)-most)
-	}
-	return out
-}
-
 // unknownSymbolWarning warns of files of actions that have no effect.
 func unknownSymbolWarning(s *history.Summary) []string {
 	n := slices.IndexFunc(s.Actions, func(a history.Action) bool { return a.Status == history.ActionUnknownSymbol })
@@ -215,17 +214,17 @@ func unknownSymbolWarning(s *history.Summary) []string {
 		s.Actions[n].Symbol, s.Actions[n].Place)}
 }
 
-// adjustedNotices says which files have an adjusted close that the run does or does not use.
+// adjustedNotices says which files --adjusted has scaled.
 func (d *Data) adjustedNotices() (out []string) {
-	var with, without, unused []string
+	if !d.source.Reader.Adjusted {
+		return nil
+	}
+	var with, without []string
 	for _, f := range d.summary.Files {
 		switch name := filepath.Base(f.Name); {
 		case f.Rows == 0:
 		case f.Columns["adjusted"] == "":
 			without = append(without, name)
-		case f.Columns["dividend"] == "":
-			unused = append(unused, name)
-			fallthrough
 		default:
 			with = append(with, name)
 		}
@@ -237,12 +236,8 @@ func (d *Data) adjustedNotices() (out []string) {
 			out = append(out, fmt.Sprintf("%s (%s and %d more)", text, files[0], len(files)-1))
 		}
 	}
-	if o := d.source.Reader; o.Adjusted {
-		add(with, "open, high, low and close were scaled by the adjusted close")
-		add(without, "--adjusted has no effect on prices without an adjusted close")
-	} else if o.Actions == nil {
-		add(unused, "the adjusted close was not used, so dividends are left out; set --adjusted to trade adjusted prices, or give the dividends with --actions")
-	}
+	add(with, "open, high, low and close were scaled by the adjusted close")
+	add(without, "--adjusted has no effect on prices without an adjusted close")
 	return out
 }
 

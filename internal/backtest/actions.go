@@ -38,7 +38,7 @@ func (src *Source) readActions(ctx context.Context) (err error) {
 // maxFlushes bounds how often an action waits for a strategy that answers each report with a request.
 const maxFlushes = 1000
 
-// actionPlayer applies the splits and dividends of history files. An action is played one nanosecond
+// actionPlayer applies the splits, dividends and delistings of history files. An action is played one nanosecond
 // before the first row with the new price. Until then everything is in the old units, including the
 // orders that a timer sends on the ex-date.
 type actionPlayer struct {
@@ -49,6 +49,13 @@ type actionPlayer struct {
 // actionDue reports whether an action comes before the next row, or after the last.
 func (h *historyChannel) actionDue() bool {
 	return len(h.actions.pending) > 0 && (h.row == nil || h.actions.pending[0].Time <= h.row.Time)
+}
+
+// dividendInBar reports whether the next action lies inside the bars that have been matched and not yet
+// shown. It is paid before their closes, which are without it, count as equity or history.
+func (h *historyChannel) dividendInBar() bool {
+	p := h.actions.pending
+	return len(p) > 0 && h.shown == 0 && p[0].Time == h.bars[0].End+1 && p[0].Status != actionDelisting
 }
 
 // playAction applies the next action once the node is idle and no request is on its way.
@@ -63,6 +70,10 @@ func (h *historyChannel) playAction(now market.Timestamp, mono int64) {
 		return
 	}
 	p.pending, p.flushes = p.pending[1:], 0
+	if next.Status == actionDelisting {
+		h.delist(s)
+		return
+	}
 	a, f := next.CorporateAction, h.run.follower
 	a.Instrument = s.instrument
 	last, price := s.quote.Last, max(1, a.Price(a.Close))
@@ -103,15 +114,20 @@ func (h *historyChannel) settleAction(s *series, a market.CorporateAction, accou
 		if err := h.run.credit(e.Strategy, s.contract, dividend); err != nil {
 			return err
 		}
-		if cash := h.run.follower.cash; cash != nil && e.Fraction != 0 { // its fill does not come from the venue
-			cash.Pay(sim.Purchase{Instrument: a.Instrument, Side: market.Sell, Qty: e.Fraction, Price: s.quote.Bid.Price}, market.Notional{})
-		}
+		h.payForRemainder(s, e.Fraction, s.quote.Bid.Price)
 		if o != nil {
 			o.Entitled(s.contract, e.Strategy, e.After, dividend)
 		}
 	}
 	s.venue.Restate(h.run.now(), account, a, change)
 	return nil
+}
+
+// payForRemainder books the sale of qty in the cash account, because its fill does not come from the venue.
+func (h *historyChannel) payForRemainder(s *series, qty market.Qty, price market.Price) {
+	if cash := h.run.follower.cash; cash != nil && qty != 0 {
+		cash.Pay(sim.Purchase{Instrument: s.instrument, Side: market.Sell, Qty: qty, Price: price}, market.Notional{})
+	}
 }
 
 func (h *historyChannel) failAction(a *history.Action, err error) {

@@ -23,7 +23,7 @@ func dailyFile(t *testing.T, symbol market.Symbol, prices ...int) string {
 	lines := []string{"Symbol," + barHeader}
 	for day, p := range prices {
 		if p != 0 {
-			lines = append(lines, fmt.Sprintf("%s,%s,%[3]d,%[3]d,%[3]d,%[3]d,1000", symbol, start.AddDate(0, 0, day).Format(time.DateOnly), p))
+			lines = append(lines, fmt.Sprintf("%s,%s,%[3]d,%[3]d,%[3]d,%[3]d,10000", symbol, start.AddDate(0, 0, day).Format(time.DateOnly), p))
 		}
 	}
 	return file(t, lines...).Files[0]
@@ -73,6 +73,7 @@ func TestGapReducesPurchasesInProportion(t *testing.T) {
 			for _, symbol := range order {
 				src.Files = append(src.Files, dailyFile(t, symbol, 100, c.open, c.open, 50, 50))
 			}
+			src.Reader.AcceptJumps = true
 			_, p := run(t, src, rebalancing(t, c.cash, map[int]weightsBySymbol{0: c.weights}))
 			wantShares(t, p, c.want)
 		}

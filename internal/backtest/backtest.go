@@ -56,6 +56,9 @@ type Settings struct {
 	// those whose fees in Config say so.
 	FeesInCoins bool
 
+	// IgnoreVolume fills orders whole, whatever the volume of their bar.
+	IgnoreVolume bool
+
 	Terms    Terms
 	Slippage market.Rate
 	Latency  time.Duration // from a decision to the venue; the usual value is sim.PaperLatency
@@ -145,19 +148,12 @@ type Result struct {
 	Warnings   []string          // sentences about data that a strategy did not receive
 
 	SignalLinks []signals.Link // between the strategies, in no order
+	Unpublished []string       // topics that have a subscriber and got no signal, sorted
 
 	OutsideSessions int64  // of Rows, those of history files that their calendar has no session for
 	firstOutside    string // describes the first of them
 
 	steps int // of the actor system while the data played
-}
-
-// Trip is an activation of a kill switch. It lasts to the end of the run.
-type Trip struct {
-	Time   market.Timestamp
-	Scope  risk.Scope
-	Mode   risk.Mode
-	Reason string
 }
 
 // Run surveys the data and runs one backtest. Settings.Progress covers only the run.

@@ -56,6 +56,15 @@ func flatBars(t *testing.T, prices ...string) backtest.Source {
 	return file(t, lines...)
 }
 
+// weekdayBars is flatBars on the sessions of New York from Tuesday 2024-01-02 on, for at most nine prices.
+func weekdayBars(t *testing.T, prices ...string) backtest.Source {
+	lines := []string{barHeader}
+	for n, p := range prices {
+		lines = append(lines, fmt.Sprintf("2024-01-%02d,%[2]s,%[2]s,%[2]s,%[2]s,1000", 2+n+min(n/4, 1)*2, p))
+	}
+	return file(t, lines...)
+}
+
 // withNodeFile adds the node file of package scenario, which runs "script" on ACME.
 func withNodeFile(t *testing.T, s backtest.Settings, overrides ...string) backtest.Settings {
 	t.Helper()
@@ -105,7 +114,9 @@ func TestOracleBacktestAgreesWithBacktrader(t *testing.T) {
 		drawdown = max(drawdown, peak-pnl)
 	}
 	s.Observer = p
-	result, _ := run(t, backtest.Source{Files: []string{recordings.History(t, "yahoo_ORCL_1d.csv")}}, s)
+	src := backtest.Source{Files: []string{recordings.History(t, "yahoo_ORCL_1d.csv")}}
+	src.Reader.Columns = "dividend=-" // the peer pays none
+	result, _ := run(t, src, s)
 	if result.Fills != 197 || len(p.fills) != 197 || result.Rows != 5036 || result.Positions["ORCL"] != 100*market.Unit {
 		t.Fatalf("result = %+v, want 197 fills in 5036 bars and a position of 100", result)
 	}
@@ -137,7 +148,9 @@ func TestDefaultLimitsDoNotBind(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			result, p := run(t, c.src, targets(t, c.units, -c.units, 0))
+			s := targets(t, c.units, -c.units, 0)
+			s.IgnoreVolume = true
+			result, p := run(t, c.src, s)
 			var got []string
 			for _, text := range p.texts() {
 				_, fill, _ := strings.Cut(text, " ")
@@ -231,8 +244,8 @@ func TestNodeFileLimitsApplyToBars(t *testing.T) {
 // The node file allows a loss of 500 a day. With 10 shares that is a fall of 50.
 func TestDailyLossIsMeasuredPerDay(t *testing.T) {
 	bars := func(last string) backtest.Source {
-		return file(t, barHeader, "2024-01-03,240,240,240,240,1", "2024-01-04,240,240,200,200,1", "2024-01-05,200,200,160,160,1",
-			"2024-01-08,160,160,120,120,1", "2024-01-09,120,120,"+last+","+last+",1", "2024-01-10,80,80,80,80,1")
+		return file(t, barHeader, "2024-01-03,240,240,240,240,99", "2024-01-04,240,240,200,200,99", "2024-01-05,200,200,160,160,99",
+			"2024-01-08,160,160,120,120,99", "2024-01-09,120,120,"+last+","+last+",99", "2024-01-10,80,80,80,80,99")
 	}
 	s := func() backtest.Settings { return withNodeFile(t, targets(t, 10, 10, 10, 10, 11)) }
 	if result, _ := run(t, bars("80"), s()); len(result.Trips) != 0 || result.Fills != 2 {
@@ -292,6 +305,7 @@ func TestExampleStrategiesTradeOnEveryKindOfFile(t *testing.T) {
 			var log strings.Builder
 			s := settings(t, name, "")
 			s.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+			s.IgnoreVolume = name == "quoter" // a quote that a thin bar leaves beyond the market is in the way of the next
 			result, _ := run(t, src, s)
 			deaf := name == "cross" && strings.HasPrefix(kind.name, "quotes")
 			if (result.Fills == 0) != deaf || (len(result.Deaf) > 0) != deaf || len(result.Refused) > 0 || result.Rejected > 0 || log.Len() > 0 {

@@ -237,7 +237,7 @@ func TestTimerOrdersOnDailyBars(t *testing.T) {
 		"at the close of a plain bar": {false, 20.5, market.AtClose, "3 buy 10 at 109", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			src := file(t, barHeader, "2024-01-02,100,105,99,104,1", "2024-01-03,104,110,103,109,1", "2024-01-04,108,109,101,102,1")
+			src := file(t, barHeader, "2024-01-02,100,105,99,104,99", "2024-01-03,104,110,103,109,99", "2024-01-04,108,109,101,102,99")
 			if tt.calendar {
 				src.Calendar = newYorkCalendar(t)
 			}
@@ -252,7 +252,7 @@ func TestTimerOrdersOnDailyBars(t *testing.T) {
 }
 
 func TestOrderAtTheCloseOfASession(t *testing.T) {
-	bars := []string{barHeader, "2024-01-02T20:30:00Z,1,1,1,1,1", "2024-01-02T20:40:00Z,2,3,2,3,1", "2024-01-02T20:50:00Z,4,5,4,5,1", "2024-01-02T21:00:00Z,6,7,6,7,1"}
+	bars := []string{barHeader, "2024-01-02T20:30:00Z,1,1,1,1,99", "2024-01-02T20:40:00Z,2,3,2,3,99", "2024-01-02T20:50:00Z,4,5,4,5,99", "2024-01-02T21:00:00Z,6,7,6,7,99"}
 	trades := []string{"time,price,size", "2024-01-02T20:30:00Z,1,1", "2024-01-02T20:59:59Z,5,1", "2024-01-02T21:00:01Z,6,1"}
 	for _, lines := range [][]string{bars, trades} {
 		s := barSettings(t, func(c *strategy.Context, n int, b feeds.Bar) error {

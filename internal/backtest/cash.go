@@ -4,6 +4,7 @@ import (
 	"sort"
 
 	"github.com/failshut/failshut/internal/config/nodeplan"
+	"github.com/failshut/failshut/internal/util/cyclemap"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
 	"github.com/failshut/failshut/risk"
@@ -18,13 +19,13 @@ import (
 type cashAccount struct {
 	cash     market.Notional
 	holdings []holding // by contract
-	index    map[market.Instrument]int
+	index    cyclemap.Map[market.Instrument, *holding]
 	parts    market.Notional // sum of holding.part
 	changed  []*holding      // their part is out of date
 
-	sales     map[intentKey]bool // requested orders that reduce a position; true if they cannot rest
-	immediate int                // of those, the ones that cannot rest
-	noLatency bool               // an order can arrive before a sale of the same instant is requested
+	// The requested orders that reduce a position: those that may rest, and those that cannot.
+	resting, immediate intentCounts
+	noLatency          bool // an order can arrive before a sale of the same instant is requested
 
 	atOpen   bool
 	proceeds market.Notional               // of the fills that are expected at the open
@@ -33,17 +34,23 @@ type cashAccount struct {
 	budgets  *budgets                      // nil unless several strategies trade on history files
 }
 
+// holding is the state of one contract. It is small, because each bar marks one and each check copies one.
 type holding struct {
+	*holdingTerms
+	price    market.Price
+	held     quantities
+	expected quantities      // changes at the open
+	part     market.Notional // its value less what it ties up
+	priced   bool            // its part depends on its price
+	changed  bool
+}
+
+type holdingTerms struct {
 	contract market.Contract // in the base currency
 	own      market.Contract // in its own currency
 	rate     market.Factor   // of its own currency
 	fees     market.Fees
 	margin   market.Notional // in the base currency; zero if it is paid for in full
-	price    market.Price
-	held     quantities
-	expected quantities      // changes at the open
-	part     market.Notional // its value less what it ties up
-	changed  bool
 }
 
 type quantities struct{ pos, buys, sells market.Qty }
@@ -57,15 +64,15 @@ func (q *quantities) reserve(side market.Side, by market.Qty) {
 	}
 }
 
-func newCashAccount(s *Settings, plan *nodeplan.Plan, index map[market.Instrument]int) (*cashAccount, error) {
+func newCashAccount(s *Settings, plan *nodeplan.Plan) (*cashAccount, error) {
 	currencies, venues := plan.Risk.Controls.Currencies, map[market.Venue]*nodeplan.VenuePlan{}
 	for _, v := range plan.Venues {
 		venues[v.Venue] = v
 	}
-	a := &cashAccount{cash: s.Cash, index: index, sales: map[intentKey]bool{}, noLatency: s.Latency == 0}
+	a := &cashAccount{cash: s.Cash, resting: newIntentCounts(), immediate: newIntentCounts(), noLatency: s.Latency == 0}
 	for _, c := range plan.Contracts {
 		v := venues[c.Instrument.Venue()]
-		h := holding{contract: c, own: c, rate: market.One, fees: v.FeesOf(c.Instrument)}
+		h := holding{holdingTerms: &holdingTerms{contract: c, own: c, rate: market.One, fees: v.FeesOf(c.Instrument)}}
 		if currencies.Base != "" && c.Currency != currencies.Base {
 			var err error
 			if h.contract, err = currencies.Convert(c); err != nil {
@@ -75,6 +82,9 @@ func newCashAccount(s *Settings, plan *nodeplan.Plan, index map[market.Instrumen
 		}
 		h.margin = h.inBase(v.Costs[c.Instrument.Symbol()].Margin)
 		a.holdings = append(a.holdings, h)
+	}
+	for n, c := range plan.Contracts {
+		*a.index.Of(c.Instrument) = &a.holdings[n]
 	}
 	return a, nil
 }
@@ -90,7 +100,9 @@ func minus(a, b market.Notional) market.Notional {
 }
 
 func (h *holding) inBase(n market.Notional) market.Notional {
-	n, _ = n.Share(market.Qty(h.rate), market.Unit, true)
+	if h.rate != market.One {
+		n, _ = n.Share(market.Qty(h.rate), market.Unit, true)
+	}
 	return n
 }
 
@@ -131,7 +143,7 @@ func (h *holding) currentPart() market.Notional {
 	return minus(h.worth(h.price, pos, false), tied)
 }
 
-func (a *cashAccount) of(i market.Instrument) *holding { return &a.holdings[a.index[i]] }
+func (a *cashAccount) of(i market.Instrument) *holding { return *a.index.Of(i) }
 
 func (a *cashAccount) touch(h *holding) {
 	if !h.changed {
@@ -142,7 +154,8 @@ func (a *cashAccount) touch(h *holding) {
 // mark sets the last price of a contract.
 func (a *cashAccount) mark(contract int, price market.Price) {
 	h := &a.holdings[contract]
-	if h.price = price; h.held != (quantities{}) {
+	h.price = price
+	if h.priced {
 		a.touch(h)
 	}
 }
@@ -161,6 +174,7 @@ func (a *cashAccount) freeWith(h, trial *holding) market.Notional {
 func (a *cashAccount) Hold(i market.Instrument, position, buys, sells market.Qty) {
 	h := a.of(i)
 	h.held = quantities{position, buys, sells}
+	h.priced = !h.margin.IsZero() || h.worst() != position // a long position ties up exactly its value
 	a.touch(h)
 }
 
@@ -184,15 +198,17 @@ func (a *cashAccount) Check(p sim.Purchase) sim.Funding {
 	if !margined && p.Side == market.Buy && p.Price > 0 && p.Price < h.price {
 		free = plus(free, h.worth(h.price-p.Price, more, false))
 	}
-	_, overflow := market.Worth(h.price, trial.worst(), h.contract.Multiplier, true)
-	switch covered := free.Cmp(h.fee(h.price, p.Qty)) >= 0; {
+	value, overflow := market.Worth(h.price, trial.worst(), h.contract.Multiplier, true)
+	// A fee that is only a rate is less than the value, and takes as long to compute as the rest.
+	ample := h.price > 0 && free.Cmp(value) >= 0 && h.fees.PerUnit.IsZero() && h.fees.Min.IsZero()
+	switch covered := ample || free.Cmp(h.fee(h.price, p.Qty)) >= 0; {
 	case overflow != nil:
 		return sim.Unfunded
 	case covered && margined:
 		return sim.FundedForNow
 	case covered:
 		return sim.Funded
-	case len(a.sales) > 0 || a.noLatency:
+	case a.hasSales() || a.noLatency:
 		return sim.AwaitsSale
 	}
 	return sim.Unfunded
@@ -243,20 +259,33 @@ func (a *cashAccount) Afford(p sim.Purchase, trim bool) market.Qty {
 }
 
 // Selling implements sim.BuyingPower.
-func (a *cashAccount) Selling() bool { return a.immediate > 0 }
+func (a *cashAccount) Selling() bool { return !a.immediate.empty() }
+
+func (a *cashAccount) hasSales() bool { return !a.immediate.empty() || !a.resting.empty() }
 
 // requested notes an order that may free cash. It is called before the order reaches the venue.
+// a may be nil.
 func (a *cashAccount) requested(in *risk.Intent) {
-	n, traded := a.index[in.Instrument]
-	if !traded || in.Type == market.Stop || in.Amends != (risk.Amends{}) || a.holdings[n].held.pos*market.Qty(in.Side.Sign()) >= 0 {
+	if a == nil {
 		return
 	}
-	key := intentKey{in.Strategy, in.Cause}
-	if _, repeated := a.sales[key]; repeated {
+	h := a.index.Get(in.Instrument)
+	if h == nil || in.Type == market.Stop || (*h).held.pos*market.Qty(in.Side.Sign()) >= 0 || in.Amends != (risk.Amends{}) {
 		return
 	}
-	if a.sales[key] = in.Type == market.Market || in.TIF == market.IOC || in.TIF == market.FOK; a.sales[key] {
-		a.immediate++
+	switch key := (intentKey{in.Strategy, in.Cause}); {
+	case a.immediate.has(key) || a.resting.has(key): // it is repeated
+	case in.Type == market.Market || in.TIF == market.IOC || in.TIF == market.FOK:
+		a.immediate.add(key)
+	default:
+		a.resting.add(key)
+	}
+}
+
+// forgetSales is called when the process that requested them has died. a may be nil.
+func (a *cashAccount) forgetSales() {
+	if a != nil {
+		a.resting, a.immediate = newIntentCounts(), newIntentCounts()
 	}
 }
 
@@ -265,46 +294,46 @@ func (a *cashAccount) apply(e *orders.Event) {
 	if a.budgets != nil {
 		a.budgets.apply(e)
 	}
-	ofOrder := e.Order == "" || e.Request == "" || e.Request == e.Order
 	unsent := e.Kind == orders.EventRefused || e.Kind == orders.EventUnsent || e.Kind == orders.EventRepeated && e.Leaves == 0
-	if key := (intentKey{e.Strategy, e.Cause}); e.Kind == orders.EventClosed || unsent && ofOrder {
-		if a.sales[key] {
-			a.immediate--
+	if e.Kind == orders.EventClosed || unsent && (e.Order == "" || e.Request == "" || e.Request == e.Order) {
+		if key := (intentKey{e.Strategy, e.Cause}); !a.immediate.remove(key) {
+			a.resting.remove(key)
 		}
-		delete(a.sales, key)
 	}
 }
 
-// fundBars decides on the orders that were waiting for the opens of the current bars, with the prices
-// of those opens and the proceeds of the sales that fill there.
-func (h *historyChannel) fundBars() {
-	a, awaited := h.run.follower.cash, false
-	for i := 0; a != nil && i < len(h.bars) && !awaited; i++ {
-		awaited = h.bars[i].series.venue.AwaitsFunding()
+// fund decides on the orders that were waiting for the opens of bars that end together, with the
+// prices of those opens and the proceeds of the sales that fill there. a may be nil.
+func (a *cashAccount) fund(bars []closedBar) {
+	awaited := false
+	for i := 0; a != nil && i < len(bars) && !awaited; i++ {
+		awaited = bars[i].series.venue.AwaitsFunding()
 	}
 	if !awaited {
 		return
 	}
 	a.atOpen = true
-	for i := range h.bars {
-		b := &h.bars[i]
+	var ordered []*closedBar
+	for i := range bars {
+		b := &bars[i]
 		if a.budgets != nil {
 			a.budgets.revalue(&a.holdings[b.series.contract], b.Open)
 		}
-		a.mark(b.series.contract, b.Open)
-		b.series.venue.ExpectOpen(b.Bar)
+		if a.mark(b.series.contract, b.Open); b.series.venue.ExpectOpen(b.Bar) {
+			ordered = append(ordered, b)
+		}
 	}
 	var byWeight []sim.Purchase
-	for i := range h.bars {
-		byWeight = append(byWeight, h.bars[i].series.venue.FundWhole(h.bars[i].Bar)...)
+	for _, b := range ordered {
+		byWeight = append(byWeight, b.series.venue.FundWhole(b.Bar)...)
 	}
 	a.apportion(byWeight)
-	for i := 0; i < len(h.bars) && len(byWeight) > 0; i++ {
-		h.bars[i].series.venue.Fund(h.bars[i].Bar)
+	for i := 0; i < len(ordered) && len(byWeight) > 0; i++ {
+		ordered[i].series.venue.Fund(ordered[i].Bar)
 	}
 	a.atOpen, a.proceeds, a.granted = false, market.Notional{}, nil
-	for i := range h.bars {
-		x := &a.holdings[h.bars[i].series.contract]
+	for _, b := range ordered {
+		x := &a.holdings[b.series.contract]
 		x.expected = quantities{}
 		a.touch(x)
 	}

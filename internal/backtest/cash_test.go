@@ -40,7 +40,7 @@ func TestSalePaysForPurchaseAtTheSameOpen(t *testing.T) {
 		"market sale":           {days, sell, switched, 0},
 		"limit sale that fills": {days, sellAt(99), switched, 0},
 		"limit sale that rests": {days, sellAt(120), switched[:1], 1},
-		"no bar for the sale":   {slices.Delete(slices.Clone(days), 4, 5), sell, switched[:1], 1},
+		"no bar for the sale":   {append(days[:4:4], "3 BBB 100 110", "4 AAA 100 100", "4 BBB 110 110"), sell, switched[:2], 1},
 		"sale at a gap down":    {append(days[:4:4], "3 AAA 50 50", "3 BBB 100 110"), sell, []string{switched[0], "AAA sell 95 at 50"}, 1},
 		"no sale":               {days, func(*strategy.Context, market.Instrument) {}, switched[:1], 1},
 	} {

@@ -19,6 +19,7 @@ type follower struct {
 	now      func() market.Timestamp
 	kindOf   func(exec string) fillKind
 	index    map[market.Instrument]int // into plan.Contracts
+	filled   int                       // that of the last fill
 	barStart []market.Timestamp        // of each contract's latest bar; noTime without bars
 	latest   []market.Timestamp        // of each contract's last mark or fill
 }
@@ -32,7 +33,7 @@ func newFollower(s *Settings, plan *nodeplan.Plan, now func() market.Timestamp) 
 	}
 	f.latest = slices.Clone(f.barStart)
 	if s.Cash.Sign() > 0 {
-		f.cash, err = newCashAccount(s, plan, f.index)
+		f.cash, err = newCashAccount(s, plan)
 	}
 	return f, err
 }
@@ -56,13 +57,16 @@ func (f *follower) mark(at market.Timestamp, contract int, price market.Price) {
 }
 
 func (f *follower) order(a market.Account, e *orders.Event) {
-	if f.cash != nil {
+	if f.cash != nil && (f.cash.budgets != nil || f.cash.hasSales()) {
 		f.cash.apply(e)
 	}
 	if f.observer == nil || e.Kind != orders.EventFill || e.IsFee() {
 		return
 	}
-	n, kind := f.index[e.Instrument], f.kindOf(e.Exec)
+	if e.Instrument != f.plan.Contracts[f.filled].Instrument {
+		f.filled = f.index[e.Instrument]
+	}
+	n, kind := f.filled, f.kindOf(e.Exec)
 	at := f.barStart[n]
 	if at == noTime {
 		at = f.now()

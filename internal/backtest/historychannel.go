@@ -71,6 +71,7 @@ type series struct {
 	unquoted   bool           // it has only bars or trades, whose price stands in for a quote
 	quote      feeds.Quote    // the latest
 	unwritten  bool           // quote is not on the Board yet
+	marked     market.Price   // the last trade or middle of a quote, unless unquoted
 	book       [2]feeds.Level
 	sentTo     *barRunner // historyChannel.runner when a bar last passed the inlet
 }
@@ -101,6 +102,9 @@ func (h *historyChannel) connect(r *runner, n *node.Node, strategies []feeds.Sub
 		if at, traded := r.follower.index[i]; traded {
 			s.instrument, s.contract, s.venue = i, at, venues[i.Venue()]
 			s.zone, s.timed = y.Zone, r.plan.Calendars[i] != nil
+			if !r.settings.IgnoreVolume {
+				s.venue.LimitToVolume(i, func(end market.Timestamp) bool { return h.data.summary.HasTradedVolume(n, end) })
+			}
 		}
 		h.series = append(h.series, s)
 	}
@@ -108,7 +112,7 @@ func (h *historyChannel) connect(r *runner, n *node.Node, strategies []feeds.Sub
 		*h.traded.Of(h.series[n].instrument) = &h.series[n]
 	}
 	h.dates = newDateOrder(h.data, h.series)
-	h.lone = h.barsOnly && len(h.series) == 1 && r.follower.cash == nil && r.settings.Charts == nil && r.plan.Calendars == nil &&
+	h.lone = h.barsOnly && len(h.series) == 1 && r.settings.Charts == nil && r.plan.Calendars == nil &&
 		!r.poller.watchesLoss() && r.toSend.len() == 0 && len(h.actions.pending) == 0
 	h.readers, err = feeds.NewFanout(strategies...)
 	return channelSupervisor(h, 1024), err
@@ -176,6 +180,8 @@ func (h *historyChannel) playNext() {
 		h.playing = true
 		h.show(h.page, now, mono)
 		h.show(h.readers, now, mono)
+	case h.shown < len(h.bars) && h.dividendInBar():
+		h.playAction(now, mono)
 	case h.shown < len(h.bars):
 		if !h.run.messages.due() {
 			h.showBar()
@@ -258,8 +264,8 @@ func (h *historyChannel) take() (*history.Row, *series, feeds.Pos) {
 			result.Start = start
 		}
 		result.End = row.Time
-		if all := h.run.plan.Calendars; all != nil {
-			result.countOutside(all, h.series[row.Series].instrument, row)
+		if h.run.plan.Calendars != nil {
+			h.countOutside(row)
 		}
 	}
 	return row, &h.series[row.Series], feeds.Pos{Epoch: 1, Seq: h.seq}
@@ -301,15 +307,15 @@ func (h *historyChannel) matchBars(wait bool) {
 	if p := h.run.messages; p != nil {
 		p.endOpens(h.bars)
 	}
-	if h.run.follower.cash != nil {
-		h.fundBars()
+	if wait {
+		h.run.follower.cash.fund(h.bars)
 	}
 	for i := range h.bars {
 		h.bars[i].series.venue.Bar(h.bars[i].Bar)
 	}
 	if p := h.run.poller; p.watchesLoss() {
 		p.tick()
-	} else if !wait && !h.run.messages.due() {
+	} else if !wait && !h.run.messages.due() && !h.dividendInBar() {
 		h.showBar()
 	}
 }
@@ -378,7 +384,7 @@ func (h *historyChannel) playTrade(row *history.Row, s *series, pos feeds.Pos, m
 		h.setPrice(s, pos, row.Price, row.Time, mono)
 		h.sendQuote(s)
 	} else {
-		s.quote.Last = row.Price
+		s.quote.Last, s.marked = row.Price, row.Price
 		h.page.Trade(t)
 	}
 	h.readers.Trade(t)
@@ -392,7 +398,8 @@ func (h *historyChannel) playQuote(row *history.Row, s *series, pos feeds.Pos, m
 	s.venue.Quote(s.quote)
 	h.page.Quote(s.quote)
 	if row.Bid != 0 && row.Ask != 0 {
-		h.mark(s, row.Time, row.Time, middle(row.Bid, row.Ask))
+		s.marked = middle(row.Bid, row.Ask)
+		h.mark(s, row.Time, row.Time, s.marked)
 	}
 	h.sendQuote(s)
 }

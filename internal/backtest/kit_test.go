@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -33,14 +34,14 @@ func settings(t testing.TB, name, params string, more ...strategy.Def) backtest.
 	return backtest.Settings{Defs: defs, Strategy: name, Params: params, Latency: sim.PaperLatency}
 }
 
-// file writes lines to ACME.csv in a new directory.
+// file writes lines to ACME.csv in a new directory. Its jumps are real.
 func file(t testing.TB, lines ...string) backtest.Source {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "ACME.csv")
 	if err := os.WriteFile(path, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return backtest.Source{Files: []string{path}}
+	return backtest.Source{Files: []string{path}, Reader: history.Options{AcceptJumps: true}}
 }
 
 const barHeader = "Date,Open,High,Low,Close,Volume"

@@ -22,6 +22,7 @@ import (
 	"github.com/failshut/failshut/internal/util/calls"
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/orders"
+	"github.com/failshut/failshut/risk"
 	"github.com/failshut/failshut/supervision"
 	"github.com/failshut/failshut/venues/sim"
 )
@@ -218,7 +219,8 @@ func (m liveMarks) Trade(t feeds.Trade) {
 func (l *Live) hooks() node.Hooks {
 	t := l.r.tally
 	plain := t.hooks()
-	h := node.Hooks{Intent: locked(l, t.intent), Ended: locked(l, t.ended), Tripped: locked(l, t.tripped), Check: locked2(l, t.checked)}
+	h := node.Hooks{Ended: locked(l, t.ended), Tripped: locked(l, t.tripped), CheckFailed: locked(l, t.checkFailed)}
+	h.Intent = locked(l, func(in risk.Intent) { t.intent(&in) })
 	h.Tree.Escalated, h.Unsupported = locked2(l, t.escalated), locked(l, t.unsupported)
 	h.Strategy.Held, h.Strategy.Lapsed = locked2(l, plain.Strategy.Held), locked(l, t.lapsed)
 	h.Strategy.Remainder, h.Strategy.Target = locked(l, plain.Strategy.Remainder), locked2(l, t.target)
@@ -305,6 +307,6 @@ func (l *Live) Close(ctx context.Context) (Result, error) {
 	r.noteTrimmed()
 	r.result.noteCalls()
 	r.result.End, r.result.Rows = r.now(), l.packets.Load()
-	r.result.warnOfSessions(r.plan)
+	r.result.noteSessions(r.plan)
 	return r.result, nil
 }

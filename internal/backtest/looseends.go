@@ -2,10 +2,8 @@ package backtest
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/failshut/failshut/market"
 	"github.com/failshut/failshut/risk"
@@ -18,9 +16,10 @@ type LooseEnds struct {
 	OpenOrders []OpenOrder     // oldest first
 	Targets    []OpenTarget    // in the order of the strategies' exits
 	Missed     []MissedTargets // oldest first
-	Ended      []EndedSymbol   // in the order of the data
+	Ended      []EndedSymbol   // oldest first
 	Skipped    []BarCases      // see sim.BarDoubts
 	Assumed    []BarCases
+	Limited    []BarCases
 	OneSided   []OneSided
 }
 
@@ -56,14 +55,7 @@ type missedKey struct {
 	instrument       market.Instrument
 }
 
-// EndedSymbol is an instrument with a position or an order whose data ends before the others'.
-type EndedSymbol struct {
-	Instrument market.Instrument
-	Last       market.Timestamp // start of its last bar, or time of its last trade or quote
-	Position   market.Qty
-}
-
-// BarCases counts the bars of one instrument that were too coarse to decide a fill.
+// BarCases counts the bars of one instrument that were too coarse or too small for a fill.
 type BarCases struct {
 	Instrument market.Instrument
 	sim.BarCount
@@ -79,7 +71,7 @@ type OneSided struct {
 
 // openOrders returns the orders that are working now.
 func (t *tally) openOrders() []OpenOrder {
-	return slices.SortedFunc(maps.Values(maps.Collect(t.open.All())), func(a, b OpenOrder) int {
+	return slices.SortedFunc(t.open.values(), func(a, b OpenOrder) int {
 		return cmp.Or(cmp.Compare(a.Placed, b.Placed), cmp.Compare(a.Order, b.Order))
 	})
 }
@@ -102,17 +94,8 @@ func (t *tally) target(name string, s strategy.TargetStatus) {
 	(*all)[t.missed[key]].Count++
 }
 
-// noteLooseEnds adds what the channel and its venues know to a result that has its open orders.
+// noteLooseEnds adds what the venues know to a result.
 func (h *historyChannel) noteLooseEnds(r *Result) {
-	positions, ordered := map[market.Instrument]market.Qty{}, map[market.Instrument]bool{}
-	for _, o := range r.Loose.OpenOrders {
-		ordered[o.Instrument] = true
-	}
-	for _, a := range h.run.node.ConfiguredAccounts() {
-		for _, p := range a.Status().Positions {
-			positions[p.Instrument] += p.Qty
-		}
-	}
 	for n := range h.series {
 		s := &h.series[n]
 		i := s.instrument
@@ -126,14 +109,9 @@ func (h *historyChannel) noteLooseEnds(r *Result) {
 		if doubts.Assumed.N > 0 {
 			r.Loose.Assumed = append(r.Loose.Assumed, BarCases{i, doubts.Assumed})
 		}
-		last, silence := s.quote.Recv, max(24*time.Hour, h.data.summary.Symbols[n].Interval)
-		if time.Duration(r.End-last) < silence || positions[i] == 0 && !ordered[i] {
-			continue
+		if doubts.Limited.N > 0 {
+			r.Loose.Limited = append(r.Loose.Limited, BarCases{i, doubts.Limited})
 		}
-		if start := h.run.follower.barStart[s.contract]; start != noTime {
-			last = start
-		}
-		r.Loose.Ended = append(r.Loose.Ended, EndedSymbol{i, last, positions[i]})
 	}
 }
 

@@ -10,22 +10,14 @@ import (
 	"github.com/failshut/failshut/strategy"
 )
 
-// noteMultiplier adds a notice for Databento data, which often holds futures, if nothing states
-// their multipliers.
-func (d *Data) noteMultiplier(r *runner) {
-	databento := func(f history.File) bool { return f.Format == "dbn" || f.Format == "databento-csv" }
-	if r.settings.Config == nil && len(r.settings.Terms.Multiplier) == 0 && slices.ContainsFunc(d.summary.Files, databento) {
-		r.result.Notices = append(r.result.Notices,
-			"PnL uses a contract multiplier of 1; for futures or options, set --multiplier")
+// checkPrices refuses the ambiguous jumps that the run plays, as warm-up too, and adds warnings about
+// its other wrong prices. traded is indexed by series.
+func (d *Data) checkPrices(r *runner, traded []bool) error {
+	played := func(series int, start market.Timestamp) bool {
+		return traded[series] && (r.settings.Until == 0 || start < r.settings.Until)
 	}
-}
-
-// warnOfPrices adds warnings about the wrong prices that the run plays, as warm-up too. instruments
-// is indexed by series.
-func (d *Data) warnOfPrices(r *runner, instruments []market.Instrument) {
-	r.result.Warnings = append(r.result.Warnings, d.summary.PriceWarnings(func(series int, start market.Timestamp) bool {
-		return instruments[series].Valid() && (r.settings.Until == 0 || start < r.settings.Until)
-	})...)
+	r.result.Warnings = append(r.result.Warnings, d.summary.PriceWarnings(played)...)
+	return d.summary.CheckJumps(played)
 }
 
 // warnQuotesOnly adds a warning for each strategy that needs bars or trades and gets them for only

@@ -37,7 +37,7 @@ func TestOpeningRangeExample(t *testing.T) {
 		open := 100
 		for n := range bars {
 			last := closes[min(n, len(closes)-1)]
-			lines = append(lines, fmt.Sprintf("%s %02d:%02d:00,%d,%d,%d,%d,1", date, 9+(30+5*n)/60, (30+5*n)%60, open, max(open, last), min(open, last), last))
+			lines = append(lines, fmt.Sprintf("%s %02d:%02d:00,%d,%d,%d,%d,900", date, 9+(30+5*n)/60, (30+5*n)%60, open, max(open, last), min(open, last), last))
 			open = last
 		}
 	}

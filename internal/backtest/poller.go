@@ -21,9 +21,11 @@ const (
 	eventsPerTick = 128
 	// eventsPerContract raises that number for a portfolio, because a tick visits every position.
 	eventsPerContract = 4
-	// reconciling is how long the periodic timers run after a status request. A reconciler learns of
-	// the answer only by polling, and would otherwise repeat the request forever.
+	// reconciling is how long the periodic timers run at the start, and after a change of a kill switch.
+	// A reconciler and the lease holder learn of such changes only by polling.
 	reconciling = 5 * time.Second
+	// throttling is how long the periodic timers run while a request waits for the venue's rate limit.
+	throttling = 2 * time.Second
 	// recovery is how long the periodic timers run after a failure. It covers a restart's backoff.
 	recovery = time.Minute
 )
@@ -36,7 +38,7 @@ type poller struct {
 	sys      *actors.System
 	accounts []*node.Account
 	begun    func(wall int64) int64 // start of the trading day; nil if there are no loss limits
-	paced    bool                   // cancels may wait for a tick
+	newDay   func(begun int64)      // called once the gates have started a trading day
 
 	contracts int
 
@@ -86,6 +88,7 @@ func (p *poller) Receive(c *actors.Context[poll], m poll) error {
 	case pollDay:
 		c.After(pollRollover, dayRollover, poll{kind: pollRollover})
 	case pollRollover:
+		defer p.newDay(p.begun(c.Now().UnixNano()))
 	}
 	p.tick()
 	return nil
@@ -138,9 +141,6 @@ func (p *poller) orderEvent() {
 	}
 	if p.events++; p.events >= max(eventsPerTick, eventsPerContract*p.contracts) {
 		p.tick()
-	}
-	if p.paced {
-		p.runFor(2 * time.Second)
 	}
 	p.changed()
 }

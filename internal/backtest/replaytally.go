@@ -57,8 +57,8 @@ type tally struct {
 	strategies []nodeplan.StrategyPlan
 	now        func() market.Timestamp
 
-	pending     intentCounts                         // intents without an outcome; a repeated decision has several
-	open        keytable.Table[intentKey, OpenOrder] // accepted orders that have not ended
+	pending     intentCounts           // intents without an outcome; a repeated decision has several
+	open        intentTable[OpenOrder] // accepted orders that have not ended
 	last        intentKey
 	rejectTexts map[market.ClOrdID]string
 	held        string // what last held a goal
@@ -76,14 +76,14 @@ func newTally(result *Result, strategies []nodeplan.StrategyPlan, now func() mar
 	result.RejectedBy, result.Details, result.LapsedBy = map[string]uint64{}, map[string]string{}, map[string]uint64{}
 	return &tally{
 		summary: result, strategies: strategies, now: now,
-		pending: intentCounts{others: keytable.New[intentKey, int](intentKey.hash)}, open: keytable.New[intentKey, OpenOrder](intentKey.hash),
+		pending: newIntentCounts(), open: newIntentTable[OpenOrder](),
 		rejectTexts: map[market.ClOrdID]string{}, legs: map[intentKey]*legs{}, missed: map[missedKey]int{},
 	}
 }
 
 func (t *tally) hooks() node.Hooks {
 	return node.Hooks{
-		Intent: t.intent, Ended: t.ended, Check: t.checked, Unsupported: t.unsupported,
+		Ended: t.ended, Unsupported: t.unsupported, CheckFailed: t.checkFailed,
 		Tree: supervision.Events{Escalated: t.escalated},
 		Strategy: strategy.Events{
 			Refused:   t.refusedLocally,
@@ -97,10 +97,10 @@ func (t *tally) hooks() node.Hooks {
 	}
 }
 
-func (t *tally) intent(in risk.Intent) {
+func (t *tally) intent(in *risk.Intent) {
 	creates := in.Amends.Order == "" && in.Amends.Of == (risk.Cause{}) // a replace creates no order
 	if creates {
-		t.noteLeg(&in)
+		t.noteLeg(in)
 	}
 	if t.last = (intentKey{in.Strategy, in.Cause}); !creates {
 		return
@@ -110,11 +110,8 @@ func (t *tally) intent(in risk.Intent) {
 	t.summary.Unanswered++
 }
 
-// checked keeps the text of the gate's first refusal for each reason.
-func (t *tally) checked(_ risk.Intent, err error) {
-	if err == nil {
-		return
-	}
+// checkFailed keeps the text of the gate's first refusal for each reason.
+func (t *tally) checkFailed(err error) {
 	if no, ok := errors.AsType[risk.Refusal](err); ok && t.summary.Details[string(no.Code)] == "" {
 		t.summary.Details[string(no.Code)] = no.Error()
 	}
@@ -179,10 +176,10 @@ func (t *tally) order(e *orders.Event) {
 	case e.Kind == orders.EventAccepted && t.settle(key):
 		t.accepted(key, e)
 		t.legEnded(key, e.Side, "")
-	case e.Kind == orders.EventAccepted && e.StopPrice != 0 && t.open.Get(key).Order == "": // the order manager's own
+	case e.Kind == orders.EventAccepted && e.StopPrice != 0 && t.open.get(key).Order == "": // the order manager's own
 		a.Intents++
 		t.accepted(key, e)
-	case e.Kind == orders.EventClosed && t.open.Delete(key):
+	case e.Kind == orders.EventClosed && t.open.delete(key):
 		a.Open--
 		if e.Cum == 0 {
 			a.Unfilled++
@@ -190,7 +187,7 @@ func (t *tally) order(e *orders.Event) {
 	case e.Kind == orders.EventRejected && t.settle(key):
 		a.Rejected++
 		t.legEnded(key, e.Side, t.rejected(e))
-	case e.Kind == orders.EventRejected && t.open.Delete(key): // it could not be paid for when it was about to fill
+	case e.Kind == orders.EventRejected && t.open.delete(key): // it could not be paid for when it was about to fill
 		a.Orders, a.Open, a.Rejected = a.Orders-1, a.Open-1, a.Rejected+1
 		t.rejected(e)
 	case e.Kind == orders.EventRepeated && t.settle(key):
@@ -210,14 +207,14 @@ func (t *tally) order(e *orders.Event) {
 func (t *tally) accepted(key intentKey, e *orders.Event) {
 	t.summary.Orders++
 	t.summary.Open++
-	*t.open.Of(key) = OpenOrder{e.Instrument, e.Strategy, e.Order, e.Side, e.Leaves, e.Price, e.StopPrice, t.now()}
+	*t.open.of(key) = OpenOrder{e.Instrument, e.Strategy, e.Order, e.Side, e.Leaves, e.Price, e.StopPrice, t.now()}
 }
 
 // amended updates the terms of an open order.
 func (t *tally) amended(key intentKey, e *orders.Event) {
-	if o := t.open.Get(key); o.Order != "" {
+	if o := t.open.get(key); o.Order != "" {
 		o.Qty, o.Price, o.Stop = e.Leaves, e.Price, e.StopPrice
-		*t.open.Of(key) = o
+		*t.open.of(key) = o
 	}
 }
 

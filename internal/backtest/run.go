@@ -60,7 +60,7 @@ func (d *Data) run(ctx context.Context, s Settings) (Result, error) {
 	}
 	result, err := play(ctx, r)
 	if err == nil {
-		result.warnOfSessions(r.plan)
+		result.noteSessions(r.plan)
 	}
 	return result, err
 }
@@ -75,7 +75,11 @@ func (d *Data) planFor(s *Settings) (*nodeplan.Plan, error) {
 	case s.Config != nil:
 		return nodeplan.PaperFromFile(s.Config, "", s.Defs)
 	}
-	plan, err := nodeplan.Unlimited(cmp.Or(d.format.Venue, historyVenue), s.Terms.multiplied(d.Contracts), d.highest, s.Strategy, s.Defs)
+	contracts, err := d.multiplied(s.Terms.Multiplier)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := nodeplan.Unlimited(cmp.Or(d.format.Venue, historyVenue), contracts, d.highest, s.Strategy, s.Defs)
 	if err != nil {
 		return nil, err
 	}
@@ -155,8 +159,11 @@ func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
 	r.origin = d.warmUpInStep(r)
 	d.adapt(r)
 	d.noteMidBars(r)
-	d.noteMultiplier(r)
-	d.warnOfPrices(r, instruments)
+	traded := tradedIn(r.plan, instruments)
+	if err := d.checkPrices(r, traded); err != nil {
+		return Result{}, err
+	}
+	d.noteMultipliers(r, traded)
 	d.noteIgnored(r, instruments)
 	if err := d.warnQuotesOnly(r, instruments); err != nil {
 		return Result{}, err
@@ -164,7 +171,7 @@ func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
 	listed := slices.DeleteFunc(slices.Clone(instruments), func(i market.Instrument) bool { return !i.Valid() })
 	slices.SortFunc(listed, market.Instrument.Compare)
 	c := &historyChannel{data: d, instruments: instruments, rows: rows, progress: progress{report: r.settings.Progress, total: d.Rows}}
-	if c.actions.pending, err = d.selectActions(r, instruments); err != nil {
+	if c.actions.pending, err = d.selectActions(r, traded); err != nil {
 		return Result{}, err
 	}
 	if err := r.start(ctx, listed, c); err != nil {
@@ -177,6 +184,19 @@ func (d *Data) runHistory(ctx context.Context, r *runner) (Result, error) {
 	result.FinalState = "live"
 	c.noteLooseEnds(&result)
 	return result, err
+}
+
+// tradedIn reports for each instrument whether the plan has it.
+func tradedIn(plan *nodeplan.Plan, instruments []market.Instrument) []bool {
+	listed := make(map[market.Instrument]bool, len(plan.Contracts))
+	for _, c := range plan.Contracts {
+		listed[c.Instrument] = true
+	}
+	traded := make([]bool, len(instruments))
+	for n, i := range instruments {
+		traded[n] = listed[i]
+	}
+	return traded
 }
 
 // neverStale is the maximum age of a price in a run on bars. A strategy acts when its own bar ends or

@@ -198,7 +198,7 @@ func (r *runner) configureVenue(cfg *sim.Config) {
 func (r *runner) usePoller(env *node.Env) {
 	const slack = 366 * 24 * time.Hour // the last bar may end long after Until
 	r.plan.WithoutPolling(time.Duration(r.result.End-r.origin)+slack, r.settings.Latency)
-	r.poller = &poller{sys: r.sys, paced: slices.ContainsFunc(r.plan.Venues, func(v *nodeplan.VenuePlan) bool { return v.Rate.Cancels > 0 })}
+	r.poller = &poller{sys: r.sys, newDay: r.resetLossLimits}
 	if r.settings.Config != nil {
 		r.poller.begun = r.plan.Risk.Controls.Day
 	}
@@ -240,11 +240,9 @@ func (r *runner) hooks() node.Hooks {
 	if r.events != nil {
 		h.Delivered, h.Unsupported = r.events, nil // a replay has no Details, so it logs the rule
 	}
-	if cash := r.follower.cash; cash != nil {
-		h.Intent = func(in risk.Intent) {
-			r.tally.intent(in)
-			cash.requested(&in)
-		}
+	h.Intent = func(in risk.Intent) {
+		r.tally.intent(&in)
+		r.follower.cash.requested(&in)
 	}
 	h.Order = func(o node.OrderEvent) {
 		if r.events != nil {
@@ -253,6 +251,9 @@ func (r *runner) hooks() node.Hooks {
 		r.tally.order(o.Event)
 		r.follower.order(o.Account, o.Event)
 		r.poller.orderEvent()
+	}
+	if slices.ContainsFunc(r.plan.Venues, func(v *nodeplan.VenuePlan) bool { return v.Rate.Cancels > 0 }) {
+		h.Throttled = func() { r.poller.runFor(throttling) }
 	}
 	h.Tripped = func(l risk.Latch) {
 		r.tally.tripped(l)
@@ -329,6 +330,7 @@ func (r *runner) end(ctx context.Context) (Result, error) {
 	err := r.sys.Advance(ctx, tail+r.settings.Latency)
 	open, unfilled := r.result.Open, r.result.Unfilled
 	r.result.Loose.OpenOrders, r.tally.stopping = r.tally.openOrders(), true
+	r.result.Unpublished = r.node.Signals.Unpublished()
 	if err == nil {
 		maps.Copy(r.result.Positions, r.node.Positions())
 		err = takeDown(ctx, r.node)

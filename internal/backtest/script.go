@@ -27,6 +27,8 @@ type script struct {
 	watch    func() // called after each step
 	finished atomic.Bool
 
+	beforeBars func([]feeds.Bar) // called with a bar and those that end with it, before the venue gets it
+
 	sink  feeds.Sink
 	out   struct{ *feeds.Fanout } // has no readers before the first turn
 	next  int
@@ -165,6 +167,7 @@ func (s *script) emit(c *actors.Context[turn], e feeds.Event) {
 		s.sink.Trade(e)
 	case feeds.Bar:
 		e.Pos, e.Start, e.End, e.Mono = pos, recv-(e.End-e.Start), recv, mono
+		s.beforeBars(s.endingWith(e))
 		feeds.SendBar(s.venue, e)
 		s.bars = append(s.bars, e)
 	case feeds.StatusChange:
@@ -174,6 +177,23 @@ func (s *script) emit(c *actors.Context[turn], e feeds.Event) {
 		e.Pos, e.Recv, e.Mono = pos, recv, mono
 		s.sink.State(e)
 	}
+}
+
+// endingWith returns b and the bars of the following steps that end with it.
+func (s *script) endingWith(b feeds.Bar) []feeds.Bar {
+	bars := []feeds.Bar{b}
+	for _, step := range s.steps[s.next:] {
+		if step.Wait != 0 {
+			break
+		}
+		for _, e := range step.Events {
+			if next, ok := e.(feeds.Bar); ok {
+				next.Start, next.End = b.End-(next.End-next.Start), b.End
+				bars = append(bars, next)
+			}
+		}
+	}
+	return bars
 }
 
 // showBars sends the readers each pending bar, after its close as a quote without a spread.

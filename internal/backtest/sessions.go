@@ -34,9 +34,11 @@ func (s Source) WithCalendars(f *config.File) Source {
 	return s
 }
 
-// countOutside counts a row of i that is not in any session. A trade at the close is in its session.
-func (r *Result) countOutside(all nodeplan.Calendars, i market.Instrument, row *history.Row) {
-	sessions := all[i]
+// countOutside counts a row that is not in any session. A trade at the close is in its session. If the
+// row's zone is a guess, so are the rows in which orders fill, and the run ends.
+func (h *historyChannel) countOutside(row *history.Row) {
+	r, i := &h.run.result, h.series[row.Series].instrument
+	sessions := h.run.plan.Calendars[i]
 	from, to := row.Time-1, row.Time+1
 	if row.Kind == history.Bars {
 		from, to = row.Start, row.Time
@@ -44,17 +46,24 @@ func (r *Result) countOutside(all nodeplan.Calendars, i market.Instrument, row *
 	if market.StampOf(sessions.Next(from.Time()).Open) < to {
 		return
 	}
+	describe := func() string {
+		return fmt.Sprintf("%s at %s, calendar %s", i.Symbol(), startOf(row).Time().In(sessions.Location()).Format("2006-01-02 15:04 MST"), sessions)
+	}
 	if r.OutsideSessions++; r.OutsideSessions == 1 {
-		r.firstOutside = fmt.Sprintf("%s at %s, calendar %s", i.Symbol(),
-			startOf(row).Time().In(sessions.Location()).Format("2006-01-02 15:04 MST"), sessions)
+		r.firstOutside = describe()
+	}
+	if h.data.summary.Symbols[row.Series].ZoneAssumed && h.failed == nil {
+		h.ended = true
+		h.failed = invalidf("the times have no zone, and read as UTC a row lies outside the trading sessions (%s); "+
+			"set --timezone to the zone of the file, such as %s or UTC", describe(), sessions.Location())
 	}
 }
 
-// warnOfSessions adds warnings about data that the calendars of plan do not cover.
-func (r *Result) warnOfSessions(plan *nodeplan.Plan) {
+// noteSessions describes the data that the calendars of plan do not cover.
+func (r *Result) noteSessions(plan *nodeplan.Plan) {
 	if r.OutsideSessions > 0 {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("Rows outside trading sessions: %d of %d (the first is %s). Orders can fill "+
-			"in them. Check --timezone, --bar-time and the calendar, or set --regular-hours.", r.OutsideSessions, r.Rows, r.firstOutside))
+		r.Notices = append(r.Notices, fmt.Sprintf("no order filled in the rows outside trading sessions: %d of %d (the first is %s); "+
+			"--regular-hours also hides them from the strategy", r.OutsideSessions, r.Rows, r.firstOutside))
 	}
 	for _, text := range plan.CalendarWarnings(r.Start.Time(), r.End.Time().Add(-time.Nanosecond)) {
 		r.Warnings = append(r.Warnings, "The "+text+".")

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/config/nodeplan"
 	"github.com/failshut/failshut/market"
 )
@@ -32,17 +33,37 @@ type Terms struct {
 	MinFee     BySymbol[market.Notional] // for each order
 }
 
-// multiplied returns the contracts with the multipliers of t.
-func (t *Terms) multiplied(contracts []market.Contract) []market.Contract {
-	if len(t.Multiplier) == 0 {
-		return contracts
+// multiplied returns the contracts with the given multipliers, or else with those of the files. It is
+// an error if a future or an option has neither.
+func (d *Data) multiplied(given BySymbol[market.Factor]) ([]market.Contract, error) {
+	inFiles := map[market.Symbol]*history.Series{}
+	for n := range d.summary.Symbols {
+		if y := &d.summary.Symbols[n]; y.Derivative || y.Multiplier != 0 {
+			inFiles[y.Symbol] = y
+		}
 	}
-	out := slices.Clone(contracts)
-	for i := range out {
-		c := &out[i]
-		c.Multiplier = *cmp.Or(t.Multiplier.of(c.Instrument.Symbol()), &c.Multiplier)
+	if len(given)+len(inFiles) == 0 {
+		return d.Contracts, nil
 	}
-	return out
+	out := slices.Clone(d.Contracts)
+	var unknown []market.Instrument
+	for n := range out {
+		c := &out[n]
+		switch stated, y := given.of(c.Instrument.Symbol()), inFiles[c.Instrument.Symbol()]; {
+		case stated != nil:
+			c.Multiplier = *stated
+		case y == nil:
+		case y.Multiplier != 0:
+			c.Multiplier = y.Multiplier
+		default:
+			unknown = append(unknown, c.Instrument)
+		}
+	}
+	if len(unknown) > 0 {
+		return nil, invalidf("the files do not state the multiplier of these futures or options: %s; set the value of one price point "+
+			"with --multiplier %s=VALUE for each, or with --multiplier VALUE for all, and their margin with --margin", symbolList(unknown), unknown[0].Symbol())
+	}
+	return out, nil
 }
 
 // applyCosts puts the fees and margins of s into plan. It returns an error if s names a symbol that
@@ -85,6 +106,17 @@ func (s *Settings) applyCosts(plan *nodeplan.Plan) error {
 		return invalidf("%s names %s, want one of the symbols traded: %s", unknown[symbol], symbol, symbolList(instrumentsOf(plan.Contracts)))
 	}
 	return nil
+}
+
+// noteMultipliers adds a notice if the run takes a multiplier from a column.
+func (d *Data) noteMultipliers(r *runner, traded []bool) {
+	for n, y := range d.summary.Symbols {
+		if traded[n] && y.Multiplier != 0 && r.settings.Config == nil && r.settings.Terms.Multiplier.of(y.Symbol) == nil {
+			r.result.Notices = append(r.result.Notices, fmt.Sprintf("multipliers were read from the files, such as %s for %s; "+
+				"--multiplier overrides them", y.Multiplier, y.Symbol))
+			return
+		}
+	}
 }
 
 // noteTrimmed adds a notice if the cash paid for only part of some orders.

@@ -61,6 +61,7 @@ type testRun struct {
 	logger      *slog.Logger
 	outcome     strategy.Outcome
 	venues      paperVenues // only one; it survives a simulated process kill
+	funds       *follower
 	faults      []sim.Fault
 	venueLedger *sim.Ledger
 	disk        *journal.MemFS
@@ -108,6 +109,9 @@ func newTestRun(ctx context.Context, cfg strategy.Trial, w TestRunner) (*testRun
 	if t.faults, err = sim.ParseFaults(t.cfg.Faults...); err != nil {
 		return nil, err
 	}
+	if err := t.limitCash(); err != nil {
+		return nil, err
+	}
 	t.venues, t.venueLedger, t.script = paperVenues{}, sim.KeepLedger(), newScript(t.cfg.Script)
 	t.connectPause()
 	return t, t.newProcess(t.start())
@@ -115,6 +119,9 @@ func newTestRun(ctx context.Context, cfg strategy.Trial, w TestRunner) (*testRun
 
 func (t *testRun) configureVenue(cfg *sim.Config) {
 	cfg.Dedupe, cfg.Faults = sim.DedupeNone, t.faults
+	if t.funds.cash != nil {
+		cfg.BuyingPower = t.funds.cash
+	}
 	if t.cfg.Dies != nil {
 		for i := range cfg.Sessions {
 			cfg.Sessions[i].COD = sim.CODOff // working orders must survive the kill
@@ -221,10 +228,11 @@ func (t *testRun) feeds(n *node.Node, subscribers node.Subscribers) ([]supervisi
 		return nil, err
 	}
 	if t.script.venue == nil {
-		t.script.venue = t.venue().Feed()
+		t.connectVenue()
 	}
 	venue := feeds.Subscriber{Name: "paper", Kinds: feeds.Depths | feeds.Trades, Sink: withoutBars{t.script.venue}}
-	readers, err := feeds.NewFanout(append([]feeds.Subscriber{venue}, strategies...)...)
+	prices := feeds.Subscriber{Name: "cash", Kinds: feeds.Quotes | feeds.Trades, Sink: marks{follower: t.funds}}
+	readers, err := feeds.NewFanout(append([]feeds.Subscriber{prices, venue}, strategies...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -241,6 +249,7 @@ func (t *testRun) hooks(l *testProcess) node.Hooks {
 				return
 			}
 			t.log.order(*o.Event)
+			t.funds.order(o.Account, o.Event)
 			t.cfg.Pause.Events = append(t.cfg.Pause.Events, pause.Event{At: l.sys.Now(), Order: *o.Event})
 			t.doubt(*o.Event)
 			t.sampleDoubts()
@@ -249,6 +258,7 @@ func (t *testRun) hooks(l *testProcess) node.Hooks {
 			if l.dead {
 				return
 			}
+			t.funds.cash.requested(&in)
 			l.committed[in.Cause] = l.ready && !t.cfg.NoContinuity
 			t.note("intent %x %s %s %s %s", in.Cause[:], in.Instrument.Symbol(), in.Side, in.Qty, in.Price)
 		},

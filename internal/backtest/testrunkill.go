@@ -75,6 +75,7 @@ func (t *testRun) killAndRestart(ctx context.Context) error {
 	}
 	t.cfg.Pause.Outage = pause.Outage{Began: t.began, Turns: t.script.turns, Restarted: at}
 	t.script.interrupted()
+	t.funds.cash.forgetSales()
 	if err := t.newProcess(at); err != nil {
 		return err
 	}

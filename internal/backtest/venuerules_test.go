@@ -85,7 +85,7 @@ func TestAlpacasRulesOnDailyBars(t *testing.T) {
 			if err := s.Config.Err(); err != nil {
 				t.Fatal(err)
 			}
-			result, seen := run(t, flatBars(t, c.prices...), s)
+			result, seen := run(t, weekdayBars(t, c.prices...), s)
 			var fills []string
 			for _, f := range seen.fills {
 				fills = append(fills, fmt.Sprint(f.Side, f.Qty, f.Price))

@@ -118,7 +118,7 @@ func TestEveryFormOfAHistoryGivesTheSameReturn(t *testing.T) {
 			f := stockForm{bases[k%3], bases[r.IntN(2)], []string{"UTC", "offset", "local"}[k/3%3], []string{"regular", "extended", "left out"}[k/9]}
 			files := map[string]string{"own.cal": "timezone " + zone.String() + "\nmon-fri 10:00-12:00\n"}
 			files["ACME.csv"], files["actions.csv"] = f.write(days)
-			flags := "--actions actions.csv --calendar own.cal --params {reinvest:~true}"
+			flags := "--actions actions.csv --calendar own.cal --borrow --ignore-volume --params {reinvest:~true}"
 			if f.times == "local" {
 				flags += " --timezone " + zone.String()
 			}

@@ -116,8 +116,8 @@ func TestActionsUseAllEvidenceAndStatedBases(t *testing.T) {
 		},
 		"stale bar":              {prices: hours("499,499,499,499", "101"), actions: listed + ",5", pnl: 1000, notice: "begins with old prices"},
 		"one bar at a new price": {prices: hours("100,100,100,100", "505"), actions: listed + ",5", pnl: 1000, doubt: "set --price-basis"},
-		"unlisted split in a day": {
-			prices: hours("499,499,499,499", "100"), actions: listed + "0,1", pnl: -80_000, doubt: "(ACME.csv, line 5), which looks like a 5:1 split",
+		"accepted jump in a day": {
+			prices: hours("499,499,499,499", "100"), actions: listed + "0,1", flags: "--accept-jumps", pnl: -80_000,
 		},
 		"stated raw":         {prices: flat, actions: listed + ",2", flags: "--price-basis raw", pnl: 100_000, doubt: "contradicts --price-basis raw"},
 		"stated small split": {prices: flat, actions: listed + ",1.01", flags: "--price-basis split-adjusted", notice: "stated to be split-adjusted"},
@@ -195,13 +195,13 @@ func TestEveryCommandTakesTheStatedBasis(t *testing.T) {
 	files := map[string]string{"ACME.csv": closesInApril("", "50", "50", "50", "50"), "a.csv": "date,split\n2024-04-04,1.01\n"}
 	const inspect, sweep = "data inspect ACME.csv --actions a.csv ", "backtest ACME.csv --actions a.csv --strategy investor --sweep after=1,2 "
 	for line, want := range map[string]string{
-		inspect:                                   "A backtest would apply the 101:100 split",
-		inspect + "--price-basis adjusted":        "would not apply 1 split: the prices are stated to be adjusted",
-		inspect + "--price-basis yes":             "want raw, split-adjusted or adjusted",
-		inspect + "--dividend-basis adjusted":     "want raw or split-adjusted",
-		"data inspect ACME.csv --price-basis raw": "the stated basis has no effect",
-		sweep + "--price-basis adjusted":          "the prices are stated to be adjusted",
-		sweep + "--price-basis raw --adjusted":    "remove one of them",
+		inspect:                                      "A backtest would apply the 101:100 split",
+		inspect + "--price-basis adjusted":           "would not apply 1 split: the prices are stated to be adjusted",
+		inspect + "--price-basis yes":                "want raw, split-adjusted or adjusted",
+		inspect + "--dividend-basis adjusted":        "want raw or split-adjusted",
+		"data inspect ACME.csv --dividend-basis raw": "the stated basis has no effect",
+		sweep + "--price-basis adjusted":             "the prices are stated to be adjusted",
+		sweep + "--price-basis raw --adjusted":       "remove one of them",
 	} {
 		if stdout, stderr := runInvestor(t, line+" --output json", files); !strings.Contains(stdout+stderr, want) {
 			t.Errorf("%s: got %s%s\nwant %q", line, stdout, stderr, want)

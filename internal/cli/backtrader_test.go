@@ -125,7 +125,7 @@ func TestBacktestsAgreeWithBacktraderAndEmpyrical(t *testing.T) {
 	}{
 		{"1a", stocks, []string{data("stocks_adjusted.csv.gz")}},
 		{"1b", stocks, []string{data("stocks_raw.csv.gz"), "--actions", data("stocks_actions.csv")}},
-		{"2", "--strategy pairs --cash 100000 --fee 0.1%", []string{orcl, data("YHOO.csv.gz")}},
+		{"2", "--strategy pairs --cash 100000 --fee 0.1% --columns dividend=-", []string{orcl, data("YHOO.csv.gz")}}, // the peer pays none
 		{"3", spy + " --fee 0.001%", []string{data("SPY_5m.csv.gz")}},
 		{"3b", spy + " --fee-per-unit 0.005", []string{data("SPY_5m.csv.gz")}},
 		{"4", "--strategy twoframes --cash 200000 --fee 0.05%", []string{data("BTCUSDT-1h.csv.gz")}},

@@ -73,6 +73,7 @@ func (a *Account) events() orders.Events {
 		Flag: func(f orders.Flag, e orders.Event) {
 			a.n.log.Warn("unexpected execution report", "event", "flag", "account", a.plan.Account, "order", e.Order, "code", f.String())
 		},
+		Throttled:  a.n.hooks.Throttled,
 		Unrecorded: a.unrecorded,
 		Unknown: func(e orders.Event) {
 			a.n.log.Warn("order state is unknown", "event", "unknown", "account", a.plan.Account, "order", e.Order)

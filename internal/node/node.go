@@ -148,6 +148,8 @@ type Hooks struct {
 	Mode  func(scope risk.Scope, from, to risk.Mode, why risk.Code)
 	Order func(e OrderEvent)
 	Check func(in risk.Intent, err error)
+	// CheckFailed is like Check for the refusals alone, which spares each accepted order a copy.
+	CheckFailed func(error)
 	// Tripped is called as soon as a latch is set, on the goroutine that set it.
 	Tripped     func(l risk.Latch)
 	GateRefused func(no risk.Refusal) // a gate refused an order
@@ -169,6 +171,8 @@ type Hooks struct {
 	Strategy   strategy.Events // for all strategies; its refusals never reach an order manager
 	// Unsupported is called, in place of a log line, for each order that breaks its venue's rules.
 	Unsupported func(error)
+	// Throttled is orders.Events.Throttled.
+	Throttled func()
 	// Sending is called just before the order manager passes a new order to a FIX session.
 	Sending func()
 	// Metrics receives the trading metrics. It can serve only one node.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/failshut/failshut/feeds"
+	"github.com/failshut/failshut/feeds/history"
 	"github.com/failshut/failshut/internal/backtest"
 	"github.com/failshut/failshut/internal/testing/scenario"
 	"github.com/failshut/failshut/market"
@@ -84,7 +85,7 @@ func TestOrdersOnBars(t *testing.T) {
 				t.Fatal(err)
 			}
 			r, err := backtest.Run(t.Context(), backtest.Config{
-				Source:   backtest.Source{Files: []string{file}},
+				Source:   backtest.Source{Files: []string{file}, Reader: history.Options{AcceptJumps: true}},
 				Settings: backtest.Settings{Defs: defs, Strategy: "script", Latency: sim.PaperLatency, Observer: &seen},
 			})
 			if err != nil || len(r.Refused) > 0 || r.Rejected > 0 || r.Open > 0 {

@@ -20,6 +20,9 @@ func (n *Node) riskEvents() risk.Events {
 			if err != nil && in.Exemption != nil {
 				n.flattenChecked(&in, err)
 			}
+			if f := n.hooks.CheckFailed; f != nil && err != nil {
+				f(err)
+			}
 			if f := n.hooks.Check; f != nil {
 				f(in, err)
 			}
@@ -121,7 +124,9 @@ func (n *Node) onTrip(l risk.Latch) {
 		if l.Mode == risk.Closed {
 			_ = a.Tell(orders.CancelAll{Scope: scope, Why: "trip", KeepStops: n.KeepsStops(l)})
 		}
-		_ = a.Tell(orders.Reconcile{}) // the venue's response confirms the trip
+		if !n.env.NoCommits { // in a backtest, no operator waits for it, and nothing polls for its answer
+			_ = a.Tell(orders.Reconcile{}) // the venue's response confirms the trip
+		}
 	}
 }
 

@@ -85,6 +85,18 @@ func (n *Node) ApplyAction(action market.CorporateAction, c market.Contract, app
 	return err
 }
 
+// Delist closes the positions in i of a backtest at a price, like [Node.ApplyAction]. closed is called
+// for each account at the venue.
+func (n *Node) Delist(i market.Instrument, price market.Price, closed func(market.Account, []orders.Entitlement)) (err error) {
+	for _, a := range n.all {
+		if a.venue.Venue == i.Venue() {
+			reply := func(held []orders.Entitlement, _ error) { closed(a.plan.Account, held) } // only a split can fail
+			err = errors.Join(err, a.Tell(orders.ApplyAction{Action: market.CorporateAction{Instrument: i, Close: price}, Delisted: true, Reply: reply}))
+		}
+	}
+	return err
+}
+
 // StrategyWarnings describes the suspension, crash loops and failing calls of a strategy and its children,
 // and the past data that it lacks.
 func (n *Node) StrategyWarnings(strategy string) []string { return n.strategies.Warnings(strategy) }

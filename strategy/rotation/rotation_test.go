@@ -17,14 +17,14 @@ func TestRotatesIntoTheLeader(t *testing.T) {
 		Params: "{lookback: 1, top: 1, every: 1, weight: 0.5}", Symbols: []string{"ACME", "BOLT"}, Bars: time.Second, Cash: "1000",
 	})
 	w.Feed(strategytest.Lines(`
-		bar ACME 10 10 10 10 1
-		bar BOLT 20 20 20 20 1
-		bar ACME 10 10 10 10 1
-		bar BOLT 20 25 20 25 1 # leads: 500 buys 20
-		bar ACME 10 12 10 12 1 # leads: the equity is 1,040, and 520 buys 43
-		bar BOLT 25 27 25 27 1
-		bar ACME 12 12 12 12 1
-		bar BOLT 27 27 27 27 1`))
+		bar ACME 10 10 10 10 500
+		bar BOLT 20 20 20 20 500
+		bar ACME 10 10 10 10 500
+		bar BOLT 20 25 20 25 500 # leads: 500 buys 20
+		bar ACME 10 12 10 12 500 # leads: the equity is 1,040, and 520 buys 43
+		bar BOLT 25 27 25 27 500
+		bar ACME 12 12 12 12 500
+		bar BOLT 27 27 27 27 500`))
 	w.ExpectOrder(strategytest.Buy("BOLT", "20"))
 	w.ExpectOrder(strategytest.Sell("BOLT", "20"))
 	w.ExpectOrder(strategytest.Buy("ACME", "43"))
@@ -46,12 +46,12 @@ func TestRestartKeepsThePeriod(t *testing.T) {
 	def := strategy.Define("crashing", func() *crashing { return &crashing{rotation.Rotation{Top: 1, Every: 100, Weight: 0.5}} })
 	w := strategytest.New(t, failshut.World(), def, strategytest.Setup{Bars: time.Second, Cash: "1000"})
 	w.Feed(strategytest.Lines(`
-		bar ACME 10 10 10 10 1 # 500 buys 50
-		bar ACME 10 10 10 10 1
-		bar ACME 10 11 10 11 1
-		bar ACME 20 20 20 20 1 # a rebalance would sell 13
-		bar ACME 20 40 20 40 1
-		bar ACME 40 40 40 40 1`))
+		bar ACME 10 10 10 10 500 # 500 buys 50
+		bar ACME 10 10 10 10 500
+		bar ACME 10 11 10 11 500
+		bar ACME 20 20 20 20 500 # a rebalance would sell 13
+		bar ACME 20 40 20 40 500
+		bar ACME 40 40 40 40 500`))
 	w.ExpectOrder(strategytest.Buy("ACME", "50"))
 	w.ExpectNoMore()
 }

@@ -32,15 +32,15 @@ func fills(o strategy.Outcome) (out []string) {
 func TestOrdersFillAtTheNextOpen(t *testing.T) {
 	w := harness(t, "ACME", "BOLT")
 	w.Feed(strategytest.Lines(`
-		bar ACME 10 10 10 10 1
-		bar BOLT 50 50 50 50 1
-		bar ACME 10 11 10 11 1 # rises: buy
-		bar BOLT 50 50 49 49 1
-		bar ACME 14 14 11 11 1 # the averages are equal: hold
-		bar BOLT 49 52 49 52 1 # rises: buy
-		bar ACME 12 12 9 9 1   # falls: sell
-		bar BOLT 51 53 51 53 1
-		bar ACME 8 8 8 8 1`))
+		bar ACME 10 10 10 10 500
+		bar BOLT 50 50 50 50 500
+		bar ACME 10 11 10 11 500 # rises: buy
+		bar BOLT 50 50 49 49 500
+		bar ACME 14 14 11 11 500 # the averages are equal: hold
+		bar BOLT 49 52 49 52 500 # rises: buy
+		bar ACME 12 12 9 9 500   # falls: sell
+		bar BOLT 51 53 51 53 500
+		bar ACME 8 8 8 8 500`))
 	want := []string{"ACME buy 5 14", "BOLT buy 5 51", "ACME sell 5 8"}
 	if o := w.Outcome(); !slices.Equal(fills(o), want) {
 		t.Errorf("fills are %q, want %q\n%s", fills(o), want, strings.Join(o.Journal, "\n"))

@@ -21,7 +21,7 @@ func (*tenth) OnBar(c *strategy.Context, b feeds.Bar) error {
 
 func TestSetupCashIsTheStartingEquity(t *testing.T) {
 	w := strategytest.New(t, failshut.World(), failshut.Strategy("tenth", func() *tenth { return &tenth{} }), strategytest.Setup{Cash: "20000"})
-	w.Feed(strategytest.Lines("bar ACME 100 100 100 100 1", "bar ACME 100 200 100 200 1", "bar ACME 200 200 200 200 1"))
+	w.Feed(strategytest.Lines("bar ACME 100 100 100 100 500", "bar ACME 100 200 100 200 500", "bar ACME 200 200 200 200 500"))
 	w.ExpectOrder(strategytest.Buy("ACME", "20"))
 	w.ExpectOrder(strategytest.Sell("ACME", "9")) // a tenth of 22,000 is 11 shares
 	w.ExpectNoMore()

@@ -31,8 +31,13 @@ type Setup struct {
 	// days make a test slow.
 	Bars time.Duration
 	// Cash is the starting cash for Context.Equity and Context.Cash, such as "25000". The default is
-	// 100,000. It does not limit orders.
+	// 100,000. As in a backtest, the venue rejects an order that it cannot pay for.
 	Cash string
+	// Borrow allows positions of any size, whatever Cash is.
+	Borrow bool
+	// IgnoreVolume fills orders whole in a scripted bar. By default they take at most its volume,
+	// unless all bars of the symbol have none.
+	IgnoreVolume bool
 	// Calendar is the name or the file of the instruments' calendar, such as XNYS. The node starts on
 	// Monday, 5 January 2026 at 14:30 UTC, when New York opens.
 	Calendar string
@@ -78,6 +83,7 @@ func New(t testing.TB, trials strategy.Trials, def strategy.Def, s Setup) *W {
 	w.script = newMarket(contracts, s.Bars)
 	w.trial.Cash, w.trial.NoContinuity = cash, s.NoContinuity
 	w.trial.FeeInCoins = fee
+	w.trial.Borrow, w.trial.IgnoreVolume = s.Borrow, s.IgnoreVolume
 	if s.Calendar != "" {
 		if w.trial.Calendar, err = calendar.Load(s.Calendar); err != nil {
 			t.Fatalf("strategytest: Setup.Calendar: %v", err)

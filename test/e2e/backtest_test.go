@@ -93,7 +93,7 @@ func TestBacktestAgreesWithBacktrader(t *testing.T) {
 	tier.Long(t)
 	backtestJSON(t,
 		map[string]any{"fills": 197.0, "fees": "344.1871845", "net_pnl": "2313.6064155", "max_drawdown": "2487.125925"},
-		recordings.History(t, "yahoo_ORCL_1d.csv"),
+		recordings.History(t, "yahoo_ORCL_1d.csv"), "--columns", "dividend=-", // the peer pays none
 		"--strategy", "sma", "--params", "{fast: 10, slow: 30, qty: 100}", "--cash", "100000", "--fee", "0.1%")
 }
 

@@ -147,7 +147,7 @@ func TestPaperSendsNoOrderWhileBookIsSuspect(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	f := serveFeed(t, binancefeed.Synthetic(200))
-	f.process = start(t, "mirror", append([]string{"paper"}, f.flags("--slippage", "1bps", "--fee", "10bps", "--output", "json")...)...)
+	f.process = start(t, "mirror", append([]string{"paper"}, f.flags("--borrow", "--slippage", "1bps", "--fee", "10bps", "--output", "json")...)...)
 	f.playTo(t, 80, 0, 1) // two full swings, so the ask is back at 50001
 	f.wait(t, "ready to trade", f.seen.has)
 	f.mirrorUntil(t, 1, "bought 1 BTCUSDT at 50006.0001")

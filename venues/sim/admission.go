@@ -70,7 +70,11 @@ func (h *exchangeState) validateOrder(a *account, o *order, sym market.Symbol) (
 			return OrderOverLimit, why
 		}
 	}
-	if paper, ok := h.matcher.(*paperCore); ok && h.cfg.BuyingPower != nil && a.session != nil && !paper.admit(o) {
+	switch paper, ok := h.matcher.(*paperCore); {
+	case !ok || a.session == nil:
+	case paper.books[i].delisted:
+		return OrderUnknownSymbol, reasonDelisted
+	case h.cfg.BuyingPower != nil && !paper.admit(o):
 		return OrderOverLimit, ReasonCash
 	}
 	return 0, ""

@@ -105,12 +105,22 @@ func (h *exchangeState) hold(sym int) {
 			pos, buys, sells = pos+a.pos[sym], buys+a.buys[sym], sells+a.sells[sym]
 		}
 	}
+	if len(h.deferred) > 0 {
+		bought, sold := h.sumDeferred(sym)
+		buys, sells = buys-bought, sells-sold
+	}
+	h.cfg.BuyingPower.Hold(h.symbols[sym].c.Instrument, pos, buys, sells)
+}
+
+// sumDeferred returns the open quantities of the deferred orders in a symbol, and forgets the orders
+// that no longer wait.
+func (h *exchangeState) sumDeferred(sym int) (buys, sells market.Qty) {
 	waiting := slices.DeleteFunc(h.deferred[sym], func(o *order) bool { return !o.deferred || !o.status.Open() })
 	for _, o := range waiting {
 		if o.side == market.Buy {
-			buys -= o.leaves()
+			buys += o.leaves()
 		} else {
-			sells -= o.leaves()
+			sells += o.leaves()
 		}
 	}
 	if len(waiting) > 0 {
@@ -118,7 +128,7 @@ func (h *exchangeState) hold(sym int) {
 	} else {
 		delete(h.deferred, sym)
 	}
-	h.cfg.BuyingPower.Hold(h.symbols[sym].c.Instrument, pos, buys, sells)
+	return buys, sells
 }
 
 // AwaitsFunding reports whether an order at the venue must be checked before it can fill. If so, call
@@ -126,16 +136,22 @@ func (h *exchangeState) hold(sym int) {
 // then [PaperFeed.Bar].
 func (f *PaperFeed) AwaitsFunding() bool { return len(f.paper.core.deferred) > 0 }
 
-// ExpectOpen reports the orders that will fill at the open of b to Config.BuyingPower.
-func (f *PaperFeed) ExpectOpen(b feeds.Bar) {
-	c := f.paper.core
-	for _, o := range f.ordersIn(b) {
+// ExpectOpen reports the orders that will fill at the open of b to Config.BuyingPower. It returns false
+// if no order can fill in b.
+func (f *PaperFeed) ExpectOpen(b feeds.Bar) bool {
+	c, orders := f.paper.core, f.ordersIn(b)
+	for _, o := range orders {
 		if px, fills := c.priceAtOpen(o, b); fills && !o.deferred {
 			p := c.purchase(o, px)
+			p.Qty = c.withinRoom(o, p.Qty)
 			c.cfg.BuyingPower.Expect(p)
 			c.reportAtOpen(o, p)
+			if d := c.books[o.sym]; d.room != feeds.SaturatedQty {
+				d.room -= p.Qty
+			}
 		}
 	}
+	return len(orders)+len(c.inBar.midBar) > 0
 }
 
 // Fund checks the deferred orders that could fill in b, and rejects those that cannot be paid for.
@@ -163,12 +179,19 @@ func (f *PaperFeed) fund(b feeds.Bar, trim bool) (left []Purchase) {
 			px = cmp.Or(o.px, c.slipped(o, b.Close))
 		}
 		p := c.purchase(o, px)
+		if part := c.withinRoom(o, p.Qty); o.trim && part > 0 {
+			p.Qty = part
+		}
 		if o.trim && !trim {
 			left = append(left, p)
 			c.reportAtOpen(o, p)
 			continue
 		}
-		c.settleFunding(o, c.cfg.BuyingPower.Afford(p, o.trim))
+		qty := c.cfg.BuyingPower.Afford(p, o.trim)
+		if qty == p.Qty { // the volume may limit it, but the cash does not
+			qty = o.leaves()
+		}
+		c.settleFunding(o, qty)
 		if fills && !o.trim && o.status.Open() {
 			c.reportAtOpen(o, p)
 		}
@@ -179,10 +202,10 @@ func (f *PaperFeed) fund(b feeds.Bar, trim bool) (left []Purchase) {
 // ordersIn returns the orders that are in time for b.
 func (f *PaperFeed) ordersIn(b feeds.Bar) []*order {
 	d, m := f.bookOf(b.Instrument), &f.paper.core.inBar
-	if m.midBar = m.midBar[:0]; d.kind != barData || d.halted || d.quiet() {
+	b.Start = min(max(b.Start, d.seen), b.End)
+	if m.midBar = m.midBar[:0]; d.kind != barData || d.quiet() || !d.opensRoom(&b) {
 		return nil
 	}
-	b.Start = min(max(b.Start, d.seen), b.End)
 	m.begin(d, b)
 	return m.orders
 }

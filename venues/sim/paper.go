@@ -94,7 +94,9 @@ func (p *Paper) List(c market.Contract) error {
 
 // bind associates symbol i with its recorded book.
 func (c *paperCore) bind(i int) {
-	c.books = append(c.books, c.bookOf(c.symbols[i].sym))
+	d := c.bookOf(c.symbols[i].sym)
+	d.sessions = c.cfg.Calendars[c.symbols[i].c.Instrument]
+	c.books = append(c.books, d)
 }
 
 // bookOf returns the recorded book of a symbol, creating it if necessary.

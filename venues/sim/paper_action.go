@@ -24,12 +24,11 @@ func (f *PaperFeed) Flush(now market.Timestamp) bool {
 func (f *PaperFeed) Restate(now market.Timestamp, id market.Account, a market.CorporateAction, change market.Qty) {
 	c := f.enter(now)
 	defer f.leave()
-	sym, listed := c.bySymbol[a.Instrument.Symbol()]
-	at := slices.IndexFunc(c.accounts, func(x *account) bool { return x.id == id })
-	if !listed || at < 0 {
+	owner, sym, found := c.holder(id, a.Instrument)
+	if !found {
 		return
 	}
-	owner, d := c.accounts[at], c.books[sym]
+	d := c.books[sym]
 	d.invalidate()
 	if d.entries, d.withdrawn = d.entries[:0], nil; d.last != 0 {
 		d.last = a.Price(a.Close)
@@ -70,4 +69,33 @@ func (c *paperCore) restate(o *order, a market.CorporateAction) {
 			r.Restate = RestateCorporate
 		}
 	})
+}
+
+// Delist ends the trading in i for one account: it adds change to the position, and cancels the open
+// orders. Later orders are rejected. No request may be on its way; see [PaperFeed.Flush].
+func (f *PaperFeed) Delist(now market.Timestamp, id market.Account, i market.Instrument, change market.Qty) {
+	c := f.enter(now)
+	defer f.leave()
+	owner, sym, found := c.holder(id, i)
+	if !found {
+		return
+	}
+	c.books[sym].delisted = true
+	owner.pos[sym] += change
+	for _, o := range slices.Clone(owner.open) {
+		if o.sym == sym {
+			c.drop(o, reasonDelisted)
+		}
+	}
+	c.exposure(owner, sym)
+}
+
+// holder returns an account and the index of an instrument, if the venue has both.
+func (c *paperCore) holder(id market.Account, i market.Instrument) (owner *account, sym int, found bool) {
+	sym, listed := c.bySymbol[i.Symbol()]
+	at := slices.IndexFunc(c.accounts, func(x *account) bool { return x.id == id })
+	if !listed || at < 0 {
+		return nil, 0, false
+	}
+	return c.accounts[at], sym, true
 }

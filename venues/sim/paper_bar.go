@@ -21,9 +21,10 @@ type barMatch struct {
 	midBar []*order         // sent or replaced during the bar, in time priority
 	stops  []*order         // triggered in the bar
 	late   []*order         // those of stops that were triggered after the open
+	before market.Qty       // what the order that is being matched had executed
 }
 
-// matchBar fills orders whole: first at the open, then the stops within the bar's range, and last
+// matchBar fills orders: first at the open, then the stops within the bar's range, and last
 // the limit orders. The path inside a bar is unknown, so this assumes that stops are reached first.
 func (c *paperCore) matchBar(d *recordedBook, b feeds.Bar) {
 	m := &c.inBar
@@ -46,6 +47,7 @@ func (c *paperCore) matchBar(d *recordedBook, b feeds.Bar) {
 func (c *paperCore) matchEach(d *recordedBook, list []*order, step func(*paperCore, *recordedBook, *order)) {
 	for _, o := range list {
 		if o.status.Open() {
+			c.inBar.before = o.cum
 			step(c, d, o)
 		}
 	}
@@ -84,7 +86,7 @@ func (c *paperCore) expireBy(t market.Timestamp) {
 // target. The client would have cancelled o by now.
 func (m *barMatch) stopWon(o *order) bool {
 	return o.typ == market.Limit && slices.ContainsFunc(m.stops, func(s *order) bool {
-		return s.status == StatusFilled && s.account == o.account && s.side == o.side
+		return s.cum > 0 && s.account == o.account && s.side == o.side
 	})
 }
 

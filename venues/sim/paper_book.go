@@ -5,6 +5,7 @@ import (
 
 	"github.com/failshut/failshut/feeds"
 	"github.com/failshut/failshut/market"
+	"github.com/failshut/failshut/market/calendar"
 )
 
 // recordedLevel is a price level of a recorded book: the displayed quantity, and how much of it
@@ -182,10 +183,18 @@ type recordedBook struct {
 	opens      market.Timestamp // see PaperFeed.OpensAfter
 	opened     market.Timestamp // see PaperFeed.OpenedBefore
 	doubts     BarDoubts
+
+	sessions *calendar.Calendar              // may be nil
+	closed   bool                            // the last quote or trade of a history is outside them
+	delisted bool                            // see PaperFeed.Delist
+	traded   func(end market.Timestamp) bool // see PaperFeed.LimitToVolume; may be nil
+	room     market.Qty                      // the volume of the last matched bar that is still free
 }
 
 func newRecordedBook() *recordedBook {
-	return &recordedBook{seen: earliest, opens: earliest, bids: recordedSide{side: market.Buy}, asks: recordedSide{side: market.Sell}}
+	return &recordedBook{
+		seen: earliest, opens: earliest, room: feeds.SaturatedQty, bids: recordedSide{side: market.Buy}, asks: recordedSide{side: market.Sell},
+	}
 }
 
 func (d *recordedBook) of(s market.Side) *recordedSide {
@@ -210,7 +219,7 @@ func (d *recordedBook) invalidate() {
 }
 
 // matches reports whether an order can execute against the displayed levels now.
-func (d *recordedBook) matches() bool { return d.synced && !d.inBatch && !d.halted }
+func (d *recordedBook) matches() bool { return d.synced && !d.inBatch && !d.halted && !d.closed }
 
 // queue adds o to the resting orders in price-time priority.
 func (d *recordedBook) queue(o *order) {

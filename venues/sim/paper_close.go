@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/failshut/failshut/market"
-	"github.com/failshut/failshut/market/calendar"
 )
 
 // This file fills the orders whose time in force is market.AtClose.
@@ -19,28 +18,23 @@ func (h *exchangeState) whyNoClose(sym int) string {
 	if !paper {
 		return "unsupported: " + market.AtClose.String()
 	}
-	if d := c.books[sym]; c.sessionsOf(sym) == nil && (d.kind != barData || d.seen-d.barStart < shortestDay) {
+	if d := c.books[sym]; d.sessions == nil && (d.kind != barData || d.seen-d.barStart < shortestDay) {
 		return "no closing time"
 	}
 	return ""
-}
-
-func (c *paperCore) sessionsOf(sym int) *calendar.Calendar {
-	return c.cfg.Calendars[c.symbols[sym].c.Instrument]
 }
 
 // closedSinceQuote reports whether a history file's last quote is from trading hours that have ended.
 // An order that traded with it would avoid the gap to the next price.
 func (c *paperCore) closedSinceQuote(sym int) bool {
 	d := c.books[sym]
-	if !c.history || d.kind != bookData || len(c.cfg.Calendars) == 0 {
+	if !c.history || d.kind != bookData || d.sessions == nil {
 		return false
 	}
-	sessions := c.sessionsOf(sym)
-	if _, open := sessions.Trading(c.now.Time()); open {
+	if _, open := d.sessions.Trading(c.now.Time()); open {
 		return false
 	}
-	_, wasOpen := sessions.Trading(d.seen.Time())
+	_, wasOpen := d.sessions.Trading(d.seen.Time())
 	return wasOpen
 }
 
@@ -48,7 +42,7 @@ func (c *paperCore) closedSinceQuote(sym int) bool {
 // daily bar.
 func (c *paperCore) awaitClose(d *recordedBook, o *order) {
 	d.closing = append(d.closing, o)
-	sessions := c.sessionsOf(o.sym)
+	sessions := d.sessions
 	if sessions == nil {
 		return
 	}
@@ -86,7 +80,7 @@ func (c *paperCore) matchClose(d *recordedBook) {
 		case o.closes != 0 && o.closes <= m.Start:
 			c.expireOne(o)
 		default:
-			if c.matchAt(d, o, m.Close); o.status == StatusFilled {
+			if c.matchAt(d, o, m.Close); o.cum > 0 {
 				d.entries = append(d.entries, bracketEntry{order: o, px: m.Close, best: m.Close, worst: m.Close, sure: m.Close})
 			}
 		}

@@ -26,7 +26,7 @@ type bracketEntry struct {
 // other extreme may be past, so only the close is known on that side. An immediate order counts even
 // if it has missed its limit.
 func (m *barMatch) noteFill(d *recordedBook, o *order, px market.Price) {
-	if o.status != StatusFilled && !o.immediate() || o.bracket == (risk.Cause{}) {
+	if o.cum == m.before && !o.immediate() || o.bracket == (risk.Cause{}) {
 		return
 	}
 	e := bracketEntry{order: o, px: px, best: worse(o.side, m.Low, m.High), worst: worse(o.side.Opposite(), m.Low, m.High)}
@@ -90,10 +90,9 @@ func (c *paperCore) matchEntryBar(d *recordedBook, o *order) bool {
 		}
 		c.activate(d, o)
 		c.matchAt(d, o, worse(o.side, o.stop, e.px))
+		return true
 	case through(o.side, e.best, profit):
 		c.execute(o, o.leaves(), profit, true)
-	default:
-		return false
 	}
-	return true
+	return !o.status.Open()
 }

@@ -43,6 +43,7 @@ func (f *PaperFeed) Quote(e feeds.Quote) {
 	}
 	f.catchUp(e.Recv)
 	d.kind, d.seen = bookData, e.Recv
+	d.closed = !d.inSession(e.Recv-1, e.Recv+1)
 	d.bids.setBest(e.Bid)
 	d.asks.setBest(e.Ask)
 	d.advanceToBest()
@@ -94,6 +95,9 @@ func (f *PaperFeed) Trade(e feeds.Trade) {
 		if e.Qty == 0 { // the file has no sizes
 			e.Qty = feeds.SaturatedQty
 		}
+		if !d.quiet() && !d.inSession(e.Recv-1, e.Recv+1) {
+			return
+		}
 	}
 	if d.quiet() || !d.synced && d.kind != tradeData {
 		return
@@ -103,7 +107,7 @@ func (f *PaperFeed) Trade(e feeds.Trade) {
 }
 
 // Bar matches open orders against b. The bar is ignored if the venue has already seen quotes or
-// trades from its interval.
+// trades from its interval. Nothing fills in a bar that lies outside the sessions of its calendar.
 func (f *PaperFeed) Bar(b feeds.Bar) {
 	d := f.bookOf(b.Instrument)
 	f.catchUp(b.End)
@@ -120,7 +124,11 @@ func (f *PaperFeed) Bar(b feeds.Bar) {
 		d.countWithdrawn(&b)
 	}
 	d.seen, d.last, d.entries = b.End, b.Close, d.entries[:0]
-	if d.quiet() || d.halted {
+	if d.quiet() {
+		return
+	}
+	if !d.opensRoom(&b) {
+		d.countHeldBack(&b)
 		return
 	}
 	f.enter(b.End).matchBar(d, b)

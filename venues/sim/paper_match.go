@@ -29,9 +29,9 @@ func (c *paperCore) placeRemainder(d *recordedBook, o *order) {
 	switch {
 	case !o.status.Open():
 	case o.typ == market.Market:
-		c.drop(o, "market")
+		c.endImmediate(o, "market")
 	case o.immediate():
-		c.drop(o, o.tif.String())
+		c.endImmediate(o, o.tif.String())
 	case o.market(): // a triggered stop takes size as it appears
 		d.parked = append(d.parked, o)
 	default:
@@ -192,8 +192,8 @@ func (c *paperCore) matchTrade(d *recordedBook, t feeds.Trade) {
 	}
 }
 
-// matchAt gives an order its first chance to trade where there is no book: it fills whole at px if
-// its limit allows.
+// matchAt gives an order its first chance to trade where there is no book: it fills at px if its
+// limit allows.
 func (c *paperCore) matchAt(d *recordedBook, o *order, px market.Price) {
 	d.drop(o)
 	o.trigger = 0

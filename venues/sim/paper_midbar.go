@@ -11,13 +11,15 @@ import (
 // A bar does not say which of its prices came after the request, so such an order fills only where
 // every path through the bar would fill it.
 
-// BarDoubts counts the cases in which an instrument's bars were too coarse to decide a fill.
+// BarDoubts counts the cases in which an instrument's bars were too coarse or too small for a fill.
 type BarDoubts struct {
 	// Skipped counts the bars in which an order might have filled and did not, because it was sent,
 	// replaced or cancelled after the open.
 	Skipped BarCount
 	// Assumed counts the stops that filled on the assumption that the bar took its worst path.
 	Assumed BarCount
+	// Limited counts the fills that the volume of their bar cut or prevented.
+	Limited BarCount
 }
 
 // BarCount is a number of cases, with the start of the bar of the first.

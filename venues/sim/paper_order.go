@@ -24,6 +24,8 @@ type paperOrder struct {
 	earlier    []barTerms       // those that terms replaced during a bar, oldest first
 	trigger    market.Price     // trade that triggered a stop order, until it has met the book
 
+	lacksVolume bool // the volume of a bar has cut one of its fills
+
 	// A fill price with slippage has nine decimals, so order.cost is too coarse for the average.
 	fills   market.Inventory
 	average market.Price
@@ -67,7 +69,7 @@ func (c *paperCore) enter(o *order) {
 	}
 	d := c.books[o.sym]
 	if o.target != nil { // an injected fill bypasses the recorded market
-		c.execute(o.target, o.qty, cmp.Or(o.px, d.last), true)
+		c.settle(o.target, o.qty, cmp.Or(o.px, d.last), true)
 		c.drop(o, "fault")
 		return
 	}
@@ -87,7 +89,7 @@ func (c *paperCore) enter(o *order) {
 		c.triggerOnQuotes(d)
 	case d.halted && o.immediate():
 		c.drop(o, "not trading")
-	case c.closedSinceQuote(o.sym):
+	case d.closed, c.closedSinceQuote(o.sym):
 		d.parked = append(d.parked, o)
 	case d.matches():
 		c.match(d, o)
@@ -145,8 +147,15 @@ func (c *paperCore) slipped(o *order, px market.Price) market.Price {
 	return px
 }
 
-// execute fills q of o at px and reports the fill.
+// execute fills as much of q as the volume of a bar allows.
 func (c *paperCore) execute(o *order, q market.Qty, px market.Price, maker bool) {
+	if q = c.useRoom(o, q); q > 0 {
+		c.settle(o, q, px, maker)
+	}
+}
+
+// settle fills q of o at px and reports the fill.
+func (c *paperCore) settle(o *order, q market.Qty, px market.Price, maker bool) {
 	c.trades++
 	c.tradeCount++
 	c.fill(o, q, px)

@@ -8,17 +8,21 @@ import (
 
 // Adjust records a split or dividend of an instrument, held or not, before the fills of its ex-date.
 // split is the number of new shares for an old one, or 1, and dividend is paid on each old share.
-// The last price is adjusted, and buy and hold reinvests the dividend.
-func (t *Tracker) Adjust(instrument int, split float64, dividend market.Price) {
+// before is the price that includes the dividend, or 0 for the last price. The last price is adjusted,
+// and buy and hold reinvests the dividend.
+func (t *Tracker) Adjust(instrument int, split float64, dividend, before market.Price) {
 	if t.joined != nil {
-		t.joined.Adjust(instrument, split, dividend)
+		t.joined.Adjust(instrument, split, dividend, before)
 	}
 	h := &t.holdings[instrument]
 	if h.chart != nil && split != 1 {
 		h.chart.split = split
 	}
-	if adjusted := math.Round(float64(h.last-dividend) / split); adjusted > 0 && adjusted < math.MaxInt64 {
-		h.growth *= float64(h.last) / adjusted
+	if before == 0 || h.last == 0 {
+		before = h.last
+	}
+	if adjusted := math.Round(float64(before-dividend) / split); adjusted > 0 && adjusted < math.MaxInt64 {
+		h.growth *= float64(before) / adjusted
 		h.last, h.unmarked = market.Price(adjusted), true
 	}
 }

@@ -14,7 +14,7 @@ func (o *observer) Action(contract int, a market.CorporateAction) {
 	if a.IsSplit() {
 		ratio = float64(a.NewShares) / float64(a.OldShares)
 	}
-	o.tracker.Adjust(contract, ratio, a.Dividend)
+	o.tracker.Adjust(contract, ratio, a.Dividend, a.Close)
 }
 
 // Entitled books the dividend and the new position of a strategy.

@@ -214,7 +214,7 @@ risk: {first_open: auto, preset: {name: standard, max_order_value: 25000, max_po
 }
 
 func TestResultSaysWhatBecameOfActions(t *testing.T) {
-	const yahoo = "Date,Open,High,Low,Close,Adj Close,Volume\n2024-01-01,50,50,50,50,40,1\n2024-01-02,50,55,45,50,40,1\n2024-01-03,50,50,50,50,50,1\n"
+	const yahoo = "Date,Open,High,Low,Close,Adj Close,Volume\n2024-01-01,50,50,50,50,45,900\n2024-01-02,50,55,45,50,45,900\n2024-01-03,50,50,50,50,50,900\n"
 	prices := []string{saveText(t, "ACME.csv", yahoo)}
 	adjusted := backtest.Source{Files: prices}
 	adjusted.Reader.Adjusted = true
@@ -230,15 +230,14 @@ func TestResultSaysWhatBecameOfActions(t *testing.T) {
 		source    backtest.Source
 		pnl, want string
 	}{
-		{backtest.Source{Files: prices}, "0", "set --adjusted"},
-		{adjusted, "1000", "scaled by the adjusted close"},
+		{backtest.Source{Files: prices}, "500", "derived from the adjusted close (the dividend of 5 for ACME on 2024-01-03)"},
+		{adjusted, "500", "scaled by the adjusted close"},
 		{
 			backtest.Source{Files: prices, Actions: []string{saveText(t, "splits.csv", "Date,Stock Splits\n2024-01-03,2:1\n")}},
-			"0",
+			"500",
 			"did not apply 1 split: the prices are already adjusted for splits (the 2:1 split of ACME on 2024-01-03)",
 		},
-		{backtest.Source{Files: prices, Actions: []string{saveText(t, "OTHER.csv", "date,dividend\n2024-01-03,1\n")}}, "0", "only symbols without prices"},
-		{backtest.Source{Files: actionBars(t, 1, "100", "100", "50")}, "-5000", "looks like a 2:1 split that no file records"},
+		{listed(plain, "date,symbol,dividend\n2024-01-03,OTHER,1\n"), "0", "only symbols without prices"},
 		{listed(plain, dividend), "100", "paid the dividend of 1 for ACME on 2024-01-03 (actions.csv, line 2), and the result may be wrong"},
 		{listed(equal, dividend), "100", "paid the dividend of 1 for ACME on 2024-01-03 (actions.csv, line 2), and the result may be wrong"},
 		{backtest.Source{Files: actionBars(t, 1, "50", "50", "50,1,1")}, "100", "if they are already adjusted, the dividends count twice"},

@@ -53,6 +53,7 @@ func holderOptions(t *testing.T, params string, files ...string) Options {
 		t.Fatal(err)
 	}
 	o.Settings.Defs, o.Settings.Params = defs, params
+	o.Source.Reader.AcceptJumps = true
 	return o
 }
 

@@ -57,7 +57,7 @@ func (j *job) addBenchmark(ctx context.Context, r *result) (err error) {
 	}
 	s := j.settings
 	s.Config, s.Strategy, s.Params, s.Bars, s.Warmup, s.Log = nil, "benchmark", "", 0, nil, nil
-	s.Terms = backtest.Terms{}
+	s.Terms = backtest.Terms{Multiplier: backtest.BySymbol[market.Factor]{"": market.One}} // a return does not depend on it
 	if s.From, s.Until = r.Data.Start, r.Data.End; j.data.Interval == 0 {
 		s.Until++
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/failshut/failshut/market"
 )
 
-// DefaultCash is the equity that ratios refer to without --cash. It does not limit orders.
+// DefaultCash is the starting equity if neither --cash nor a config file states one.
 const DefaultCash = "100000"
 
 // ParseCash parses the value of --cash. Empty text gives DefaultCash.

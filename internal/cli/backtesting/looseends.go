@@ -19,6 +19,7 @@ type looseEnds struct {
 	EndedSymbols []endedSymbol     `json:"ended_symbols"`
 	SkippedBars  []barCases        `json:"skipped_bars"`
 	AssumedStops []barCases        `json:"assumed_stops"`
+	VolumeLimits []barCases        `json:"limited_by_volume"`
 	Explanations map[string]string `json:"explanations"` // of each key of refused, rejected and lapsed
 }
 
@@ -75,7 +76,8 @@ func looseEndsOf(run *backtest.Result) looseEnds {
 			return missedTargets{name(m.First.Instrument), m.Strategy, m.First.Reason, m.Count, m.At, m.First.Qty, m.First.Remainder}
 		}),
 		EndedSymbols: each(from.Ended, func(e backtest.EndedSymbol) endedSymbol { return endedSymbol{name(e.Instrument), e.Last, e.Position} }),
-		SkippedBars:  each(from.Skipped, cases), AssumedStops: each(from.Assumed, cases), Explanations: map[string]string{},
+		SkippedBars:  each(from.Skipped, cases), AssumedStops: each(from.Assumed, cases), VolumeLimits: each(from.Limited, cases),
+		Explanations: map[string]string{},
 	}
 	for reason := range run.LapsedBy {
 		l.Explanations[reason] = reasons.Of(reasons.Target, reason).String()
@@ -125,12 +127,6 @@ func looseEndWarnings(j *job, l *looseEnds, oneSided []backtest.OneSided) (out [
 		out = append(out, "Stops filled in a bar that does not show whether they came before the take-profit, or after the entry: "+
 			j.describeCases(l.AssumedStops)+". Shorter bars would decide that.")
 	}
-	if len(l.EndedSymbols) > 0 {
-		out = append(out, "The data of "+plural(len(l.EndedSymbols), "symbol")+" ends early, so its orders cannot fill and its position keeps the last price: "+
-			firstFew(l.EndedSymbols, func(e endedSymbol) string {
-				return fmt.Sprintf("%s on %s, position %s", e.Symbol, j.barTime(e.Last), e.Position)
-			})+".")
-	}
 	if len(l.Missed) > 0 {
 		out = append(out, "Targets ended unreached during the run: "+firstFew(l.Missed, func(m missedTargets) string {
 			return fmt.Sprintf("%s %s (%s), first at %s", m.Symbol, plural(m.Count, "time"), m.Reason, m.First.Time().In(j.data.Zone).Format(time.DateTime+" MST"))
@@ -147,6 +143,20 @@ func looseEndWarnings(j *job, l *looseEnds, oneSided []backtest.OneSided) (out [
 		out = append(out, plural(len(missed), "target")+" not reached at the end: "+firstFew(missed, func(t openTarget) string {
 			return fmt.Sprintf("%s %s, position %s", t.Target, t.Symbol, t.Position)
 		})+".")
+	}
+	return out
+}
+
+// looseEndNotices describes the fills that the volume limited, and the delistings.
+func looseEndNotices(j *job, l *looseEnds) (out []string) {
+	if len(l.VolumeLimits) > 0 {
+		out = append(out, "fills were limited to the volume of their bar: "+j.describeCases(l.VolumeLimits)+"; --ignore-volume fills orders whole")
+	}
+	if len(l.EndedSymbols) > 0 {
+		out = append(out, "the data of "+plural(len(l.EndedSymbols), "symbol")+" ends early, so its orders were cancelled and its position was closed "+
+			"at the last price, which a bankruptcy would not have paid: "+firstFew(l.EndedSymbols, func(e endedSymbol) string {
+			return fmt.Sprintf("%s on %s, position %s", e.Symbol, j.barTime(e.Last), e.Position)
+		}))
 	}
 	return out
 }

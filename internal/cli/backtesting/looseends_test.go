@@ -55,15 +55,36 @@ func TestSymbolWhoseDataEndsIsNamed(t *testing.T) {
 			c.Target(bolt, 0)
 		}
 	})
-	wantOutput(t, o, "1 symbol ends early", "BOLT on 2024-01-03, position 10.", "1 order still open at the end: sell 10 BOLT.", "!not reached")
+	wantOutput(t, o, "1 symbol ends early", "BOLT on 2024-01-03, position 10", "!still open", "!not reached")
 	out, err := Run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	text, err := json.Marshal(out.JSON)
 	for _, want := range []string{
-		`"left_open":[{"symbol":"BOLT","strategy":"sma","side":"sell","qty":"10",`, `"ended_symbols":[{"symbol":"BOLT",`, `"skipped_bars":[]`,
-		`"unreached_targets":[{"symbol":"BOLT","strategy":"sma","target":"0","position":"10"}]`,
+		`"left_open":[]`, `"ended_symbols":[{"symbol":"BOLT","last":"2024-01-03T00:00:00.000000000Z","position":"10"}]`, `"skipped_bars":[]`,
+	} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("want %s in %s (%v)", want, text, err)
+		}
+	}
+}
+
+func TestOrderAndTargetOfTheLastBarAreNamed(t *testing.T) {
+	o := stepOptions(t, "", fallingBars, func(c *strategy.Context, n int, _, bolt market.Instrument) {
+		if n == 6 {
+			c.Target(bolt, -10*market.Unit)
+		}
+	})
+	wantOutput(t, o, "1 order still open at the end: sell 10 BOLT.", "!not reached")
+	out, err := Run(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := json.Marshal(out.JSON)
+	for _, want := range []string{
+		`"left_open":[{"symbol":"BOLT","strategy":"sma","side":"sell","qty":"10",`,
+		`"unreached_targets":[{"symbol":"BOLT","strategy":"sma","target":"-10","position":"0"}]`,
 	} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("want %s in %s (%v)", want, text, err)

@@ -103,18 +103,15 @@ func TestNegativePricesAreExplained(t *testing.T) {
 	wantOutput(t, smaOptions(t, "", "ACME.csv", bars), "negative prices", "(ACME.csv, line 5)", "TICK (the price must be above zero")
 }
 
-func TestDatabentoDataGetsAMultiplierNotice(t *testing.T) {
-	const trades = "ts_event,rtype,publisher_id,instrument_id,action,side,price,size,symbol\n2024-01-12T00:00:00Z,0,1,7,T,B,5000000000,1,ACME\n"
-	wantOutput(t, smaOptions(t, "", "x.csv", trades), "contract multiplier of 1")
-	wantOutput(t, smaOptions(t, twoSymbolNode, "x.csv", trades), "1 trade", "!multiplier")
-	wantOutput(t, smaOptions(t, "", "ACME.csv", fallingBars), "7 bars", "!multiplier")
-}
-
 func TestLossLimitIsNamed(t *testing.T) {
-	wantOutput(t, smaOptions(t, twoSymbolNode, "ACME.csv", fallingBars+"2024-03-01,10,11,10,11,1000\n"),
+	o := stepOptions(t, twoSymbolNode, fallingBars, func(c *strategy.Context, n int, acme, _ market.Instrument) {
+		c.Target(acme, market.Qty(10+min(n/3, 1))*market.Unit) // the fourth bar trips the limit
+	})
+	wantOutput(t, o,
 		"REDUCE_ONLY (a loss limit had tripped, so only orders that reduce a position were allowed; trade less, or raise that limit",
-		"Targets ended unreached during the run: ACME 3 times (TRIPPED), first at 2024-01-07",
-		"The daily loss limit tripped at 2024-01-05 00:00:00 UTC (loss 40, limit 35). Account A1 could only reduce positions",
+		"Targets ended unreached during the run: ACME 1 time (TRIPPED), first at 2024-01-05",
+		"The daily loss limit tripped at 2024-01-05 00:00:00 UTC (loss 40, limit 35). Account A1 could only reduce positions for the rest of that trading day.",
+		"!not reached at the end",
 		"!taking longer")
 }
 

@@ -44,6 +44,7 @@ type result struct {
 	Data      dataSummary                `json:"data"`
 	Costs     costs                      `json:"costs"`
 
+	lacksCash    bool // it is the cause in NoTrades
 	contracts    []market.Contract
 	curves       performance.Curves
 	days         []performance.Day
@@ -122,11 +123,12 @@ func newResult(j *job, params, currency string, run backtest.Result, figures per
 		r.Currency = &currency
 	}
 	if r.Fills == 0 {
-		r.NoTrades = new(whyNoTrades(j, run))
+		r.NoTrades, r.lacksCash = new(whyNoTrades(j, run)), lacksCash(run)
 		r.Warnings = append(r.Warnings, "No trades: "+*r.NoTrades+".")
 	}
 	r.Warnings = append(r.Warnings, slices.Concat(run.Warnings, orderWarnings(j, run), runWarnings(run), equityWarnings(j, r.Figures))...)
 	r.Warnings = append(r.Warnings, looseEndWarnings(j, &r.looseEnds, run.Loose.OneSided)...)
+	r.Notices = append(r.Notices, looseEndNotices(j, &r.looseEnds)...)
 	return r
 }
 

@@ -33,6 +33,11 @@ func resultText(j *job, r *result) string {
 	if len(r.Failures) > 0 {
 		b.WriteString("Failed run: " + safetext.Line(r.Failures[0].Subject()) + " failed, which affects every figure; see below.\n")
 	}
+	warnings := r.Warnings
+	if r.lacksCash { // the first warning says so
+		b.WriteString(safetext.Line(warnings[0]) + "\n")
+		warnings = warnings[1:]
+	}
 	var rows [][]string
 	for _, f := range headlineFigures(j, r) {
 		rows = append(rows, []string{f.Label, f.Value, f.Note})
@@ -58,7 +63,7 @@ func resultText(j *job, r *result) string {
 	if r.Data.Symbols > 1 && len(r.Symbols) > 0 {
 		writeTable(&b, symbolTable(r.Symbols, maxTextRows))
 	}
-	writeLines(&b, r.Warnings)
+	writeLines(&b, warnings)
 	return b.String()
 }
 

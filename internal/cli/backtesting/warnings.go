@@ -34,8 +34,13 @@ func whyNoTrades(j *job, run backtest.Result) string {
 	case run.Outside.Given > 0 && run.Outside.InPeriod == 0 && run.Intents == 0:
 		return fmt.Sprintf("no message falls within the period of the prices, %s to %s; check the times in --messages and --series",
 			formatTime(run.Start), formatTime(run.End))
+	case len(run.Unpublished) > 0 && run.Intents == 0:
+		return "no strategy of the run published a signal on " + strings.Join(run.Unpublished, ", ") +
+			"; run the subscriber with its publisher, by listing both in --config"
 	case len(run.Deaf) > 0 && run.Intents == 0:
 		return missingHandler(j, run)
+	case lacksCash(run):
+		return tooLittleCash(j, run)
 	case run.Orders > 0:
 		return unfilledOrders(run)
 	case len(run.Refused) > 0 && len(run.RejectedBy) > 0:
@@ -64,6 +69,19 @@ func whyNoTrades(j *job, run backtest.Result) string {
 		text += "; it also " + hint
 	}
 	return text
+}
+
+// lacksCash reports whether the cash has refused every order of a run without fills that could fill.
+func lacksCash(run backtest.Result) bool {
+	return run.Fills == 0 && run.RejectedBy[backtest.ReasonCash] > 0
+}
+
+func tooLittleCash(j *job, run backtest.Result) string {
+	remedy := "raise --cash, trade less, or allow leverage with --borrow"
+	if slices.ContainsFunc(run.Contracts, func(c market.Contract) bool { return c.Multiplier != market.One }) {
+		remedy = "set --margin for futures, " + remedy
+	}
+	return fmt.Sprintf("the cash of %s could not pay for any order; %s", formatMoney(j.cash), remedy)
 }
 
 func failedBeforeAnOrder(f backtest.StrategyFailure) string {
@@ -172,27 +190,40 @@ func explainRefusal(kind reasons.Kind, reason string, run backtest.Result) strin
 	return hint + "; the first: " + first
 }
 
-// lossLimits names the limits whose trips have a reason such as "DAILY_LOSS: 1300, limit 1000".
 var lossLimits = map[risk.Code]string{risk.CodeDailyLoss: "daily loss", risk.CodeDrawdown: "drawdown"}
 
 func isLossTrip(t backtest.Trip) bool {
-	code, amounts, _ := strings.Cut(t.Reason, ": ")
-	return lossLimits[risk.Code(code)] != "" && strings.Contains(amounts, ", limit ")
+	limit, _ := t.Loss()
+	return limit != ""
 }
 
-func describeTrip(t backtest.Trip) string {
-	if !isLossTrip(t) {
-		return fmt.Sprintf("A kill switch set %s to %s at %s (%s) and stayed active to the end.", t.Scope, t.Mode, formatTime(t.Time), t.Reason)
+// describeTrips has one sentence for each kill switch. A loss limit gets one for all its trips.
+func describeTrips(trips []backtest.Trip) (out []string) {
+	for n, t := range trips {
+		limit, amounts := t.Loss()
+		if limit == "" {
+			out = append(out, fmt.Sprintf("A kill switch set %s to %s at %s (%s) and stayed active to the end.", t.Scope, t.Mode, formatTime(t.Time), t.Reason))
+			continue
+		}
+		same := func(other backtest.Trip) bool {
+			code, _ := other.Loss()
+			return code == limit && other.Scope == t.Scope
+		}
+		if slices.ContainsFunc(trips[:n], same) {
+			continue
+		}
+		when := "at"
+		if count := len(slices.DeleteFunc(slices.Clone(trips), func(o backtest.Trip) bool { return !same(o) })); count > 1 {
+			when = plural(count, "time") + ", first at"
+		}
+		out = append(out, fmt.Sprintf("The %s limit tripped %s %s (loss %s). Account %s could only reduce positions for the rest of that trading day.",
+			lossLimits[limit], when, formatTime(t.Time), amounts, t.Scope.Account))
 	}
-	code, amounts, _ := strings.Cut(t.Reason, ": ")
-	return fmt.Sprintf("The %s limit tripped at %s (loss %s). Account %s could only reduce positions for the rest of the run.",
-		lossLimits[risk.Code(code)], formatTime(t.Time), amounts, t.Scope.Account)
+	return out
 }
 
-func runWarnings(run backtest.Result) (out []string) {
-	for _, t := range run.Trips {
-		out = append(out, describeTrip(t))
-	}
+func runWarnings(run backtest.Result) []string {
+	out := describeTrips(run.Trips)
 	for _, f := range run.Failures {
 		first, _ := market.ParseTimestamp(f.FirstTime) // it is the String form of a Timestamp
 		where := formatTime(first)

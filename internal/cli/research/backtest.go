@@ -145,7 +145,7 @@ type backtestFlags struct {
 	adjusted                 bool
 	cash                     string
 	noContinuity             bool
-	borrow                   bool
+	borrow, ignoreVolume     bool
 	fee, makerFee, takerFee  string
 	feeInCoins               bool
 	slippage                 string
@@ -162,8 +162,9 @@ func (f *backtestFlags) register(cmd *cobra.Command, formats *history.Registry) 
 	flags.StringArrayVar(&f.sweep, "sweep", nil, "try each value of a parameter, such as fast=5,10,20, fast=5..20 or fast=5:20:5, or STRATEGY.fast=5..20 if --config has several strategies; repeat the flag to try every combination of several parameters")
 	flags.StringVar(&f.config, "config", "", "node config file with the limits, instruments, fees and strategies to use")
 	flags.StringVar(&f.cash, "cash", "", "starting equity; orders that cost more than is available are rejected "+
-		"(default: no cash limit, and returns are based on an equity of "+backtesting.DefaultCash+")")
+		"(default: the cash in --config, or "+backtesting.DefaultCash+")")
 	flags.BoolVar(&f.borrow, "borrow", false, "allow positions of any size, whatever --cash is")
+	flags.BoolVar(&f.ignoreVolume, "ignore-volume", false, "fill orders whole, whatever the volume of their bar")
 	flags.StringVar(&f.fee, "fee", "", "commission on the value of every fill, such as 0.1% or 10bps")
 	flags.StringVar(&f.makerFee, "maker-fee", "", "commission on resting orders, in place of --fee; negative for a rebate")
 	flags.StringVar(&f.takerFee, "taker-fee", "", "commission on orders that take liquidity, in place of --fee")
@@ -199,6 +200,7 @@ func (f *backtestFlags) options(files []string, now time.Time) (o backtesting.Op
 		Sweep:    f.sweep, Report: f.report, Trades: f.trades, Analysis: f.analysis,
 	}
 	o.Settings.CallDelay, o.Settings.NoContinuity = &f.callDelay, f.noContinuity
+	o.Settings.IgnoreVolume = f.ignoreVolume
 	if o.Source, err = f.source(files); err != nil {
 		return o, err
 	}
@@ -207,7 +209,7 @@ func (f *backtestFlags) options(files []string, now time.Time) (o backtesting.Op
 			return o, fmt.Errorf("--bars: %w", err)
 		}
 	}
-	err = errors.Join(f.setPeriod(&o, now), f.setCash(&o))
+	err = f.setPeriod(&o, now)
 	return o, err
 }
 
@@ -286,18 +288,25 @@ func parseIncrement[T ~int64](flag, text string, parse func(string) (T, error)) 
 	return v, nil
 }
 
+// setCash sets the starting equity, from the flag or else the config file, and limits the orders to it.
 func (f *backtestFlags) setCash(o *backtesting.Options) (err error) {
 	if o.Equity, err = backtesting.ParseCash(f.cash); err != nil {
 		return err
 	}
-	if f.cash != "" && !f.borrow {
+	if file := o.Settings.Config; f.cash == "" && file != nil {
+		o.Equity = cmp.Or(file.Node.TradedCash(), o.Equity)
+	}
+	if !f.borrow {
 		o.Settings.Cash = o.Equity
 	}
 	return nil
 }
 
-// setCosts sets the fees, slippage and contract terms that flags name.
+// setCosts sets the cash, fees, slippage and contract terms that flags name.
 func (f *backtestFlags) setCosts(o *backtesting.Options) error {
+	if err := f.setCash(o); err != nil {
+		return err
+	}
 	s := &o.Settings
 	for _, flag := range []struct {
 		name, text string

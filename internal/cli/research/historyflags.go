@@ -26,6 +26,7 @@ type historyFlags struct {
 	regularHours bool
 
 	priceBasis, dividendBasis string
+	acceptJumps               bool
 }
 
 func (f *historyFlags) register(cmd *cobra.Command) {
@@ -41,6 +42,7 @@ func (f *historyFlags) register(cmd *cobra.Command) {
 	flags.StringVar(&f.badRows, "bad-rows", "", "skip or repair rows with invalid prices or times (default: such a row is an error)")
 	flags.StringVar(&f.priceBasis, "price-basis", "", "whether the prices are raw, split-adjusted, or adjusted for splits and dividends (default: inferred)")
 	flags.StringVar(&f.dividendBasis, "dividend-basis", "", "whether the dividends are raw (as paid) or split-adjusted (default: inferred)")
+	flags.BoolVar(&f.acceptJumps, "accept-jumps", false, "take a jump that looks like a split or a change of unit as a real move of the price")
 	flags.StringVar(&f.calendar, "calendar", "", "trading sessions of every symbol: XNYS, XLON, CMES, 24/7, 24/7:ZONE or a calendar file (default: always open)")
 	flags.BoolVar(&f.regularHours, "regular-hours", false, "leave out the rows outside the calendar's sessions, such as pre-market and after-hours trading")
 }
@@ -49,7 +51,7 @@ func (f *historyFlags) register(cmd *cobra.Command) {
 func (f *historyFlags) options() (o history.Options, err error) {
 	o = history.Options{
 		Symbol: market.Symbol(f.symbol), Columns: f.columns, DateOrder: f.dateOrder, Decimal: f.decimal, BarTime: f.barTime,
-		Encoding: f.encoding, BadRows: f.badRows, RegularHours: f.regularHours,
+		Encoding: f.encoding, BadRows: f.badRows, RegularHours: f.regularHours, AcceptJumps: f.acceptJumps,
 		PriceBasis: history.Basis(f.priceBasis), DividendBasis: history.Basis(f.dividendBasis),
 	}
 	if o.Timezone, err = command.ParseZone(f.timezone); err != nil {

@@ -17,14 +17,13 @@ type termFlags struct{ multiplier, margin, feePerUnit, minFee []string }
 
 func (f *termFlags) register(flags *pflag.FlagSet) {
 	const each = "; SYMBOL=VALUE sets it for one symbol (repeatable)"
-	flags.StringArrayVar(&f.multiplier, "multiplier", nil, "value of one price point of one contract (default 1)"+each)
+	flags.StringArrayVar(&f.multiplier, "multiplier", nil, "value of one price point of one contract; required for futures and options (default: from a column, or 1)"+each)
 	flags.StringArrayVar(&f.margin, "margin", nil, "amount of --cash that one contract ties up, in place of its value"+each)
 	flags.StringArrayVar(&f.feePerUnit, "fee-per-unit", nil, "commission for each share or contract, on top of --fee"+each)
 	flags.StringArrayVar(&f.minFee, "min-fee", nil, "least commission for an order"+each)
 }
 
-// setTerms converts the flags of f.terms, and takes the starting equity from the config file if no
-// flag sets it.
+// setTerms converts the flags of f.terms.
 func (f *backtestFlags) setTerms(o *backtesting.Options) error {
 	s, t := &o.Settings, &o.Settings.Terms
 	amount := func(text string) (market.Notional, bool) {
@@ -45,12 +44,7 @@ func (f *backtestFlags) setTerms(o *backtesting.Options) error {
 	case len(t.Multiplier) > 0 && s.Config != nil:
 		return errors.New("--multiplier cannot be combined with --config: set multiplier for each instrument in the config file")
 	case len(t.Margin) > 0 && s.Cash.IsZero():
-		return errors.New("--margin limits orders by the starting equity: set --cash, and not --borrow")
-	}
-	if f.cash == "" && s.Config != nil {
-		if cash := s.Config.Node.TradedCash(); !cash.IsZero() {
-			o.Equity = cash
-		}
+		return errors.New("--margin limits orders by the starting equity, and --borrow removes that limit: remove one of them")
 	}
 	return nil
 }

@@ -15,10 +15,9 @@ import (
 func TestTermFlags(t *testing.T) {
 	for args, want := range map[string]string{
 		"--multiplier 10 --multiplier ES=F=50 --fee-per-unit 2 --min-fee A=0": "{map[:10 ES=F:50] map[] map[:2] map[A:0]}",
-		"--cash 50000 --margin 2_000":                                         "{map[] map[:2000] map[] map[]}",
+		"--margin 2_000": "{map[] map[:2000] map[] map[]}",
 
-		"--margin 2000":                       "set --cash",
-		"--cash 50000 --borrow --margin 2000": "not --borrow",
+		"--cash 50000 --borrow --margin 2000": "remove one of them",
 		"--multiplier 0":                      "want a positive number",
 		"--fee-per-unit -1":                   "want an amount",
 		"--min-fee =1":                        "want an amount",
@@ -32,8 +31,8 @@ func TestTermFlags(t *testing.T) {
 		if err := cmd.Flags().Parse(strings.Fields(args)); err != nil {
 			t.Fatal(err)
 		}
-		errCash, errCosts := f.setCash(&o), f.setCosts(&o)
-		if got := fmt.Sprint(o.Settings.Terms, errCash, errCosts); !strings.Contains(got, want) {
+		err := f.setCosts(&o)
+		if got := fmt.Sprint(o.Settings.Terms, err); !strings.Contains(got, want) {
 			t.Errorf("%s gives %s, want %s", args, got, want)
 		}
 	}

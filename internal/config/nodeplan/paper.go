@@ -155,8 +155,9 @@ func PaperFromFile(f *config.File, recorded market.Venue, defs strategy.Defs) (*
 		v.Rules.Requests.NoMassStatus, v.Rules.Requests.NoOrderStatus = false, false
 	}
 	p.Risk.FirstOpen = risk.PolicyAuto // there is no operator to approve
-	p.Risk.ClockStep = 0               // a virtual clock never steps
-	p.Disk = config.DiskWatch{}        // there is no disk to watch
+	p.Risk.Reopen = risk.PolicyAuto
+	p.Risk.ClockStep = 0        // a virtual clock never steps
+	p.Disk = config.DiskWatch{} // there is no disk to watch
 	p.Journal.Segment, p.Journal.Floor = config.MiB, 64*config.MiB
 	p.Journal.Keep = 0 // an in-memory journal needs no checkpoints
 	return p, nil

@@ -31,6 +31,7 @@ func (s *StrategyPlan) prepareWarmupFor(ctx context.Context, o BarOptions) error
 	}
 	options := b.source.options
 	options.Actions, options.Adjusted = o.History.Actions, o.History.Adjusted
+	options.AcceptJumps = o.History.AcceptJumps
 	options.PriceBasis = cmp.Or(options.PriceBasis, o.History.PriceBasis)
 	options.DividendBasis = cmp.Or(options.DividendBasis, o.History.DividendBasis)
 	return s.readWarmup(ctx, b.source.files, options)

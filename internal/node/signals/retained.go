@@ -2,6 +2,7 @@ package signals
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 )
@@ -196,4 +197,18 @@ func (b *Bus) Links() (links []Link) {
 		}
 	}
 	return links
+}
+
+// Unpublished returns the topics that have a subscriber and on which no strategy of this node has
+// published, sorted.
+func (b *Bus) Unpublished() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	silent := maps.Clone(b.subscribers)
+	for _, topics := range b.published {
+		for topic := range topics {
+			delete(silent, topic)
+		}
+	}
+	return slices.Sorted(maps.Keys(silent))
 }

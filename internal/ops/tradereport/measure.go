@@ -342,7 +342,7 @@ func (m *measurement) split() {
 	m.repriceAtLast(n)
 	m.tracker.Split(n, m.holders[s.Key], s.Qty, market.Notional{})
 	if next := m.nextSplit(s.Instrument, s.Time); next == nil || next.Key == s.Key || ratioOf(next) != ratioOf(s) {
-		m.tracker.Adjust(n, ratioOf(s), 0)
+		m.tracker.Adjust(n, ratioOf(s), 0, 0)
 	}
 }
 

@@ -321,6 +321,7 @@ var orderReasons = []Reason{
 		"insufficient cash", Pages, "the account could not pay for the order",
 		"raise --cash, trade less, or allow leverage with --borrow", refusedOrder,
 	},
+	{"delisted", Pages, "the symbol's data had ended in a backtest", "trade only symbols that still have prices", refusedOrder},
 	{"unknown symbol", Pages, "the venue does not list the symbol", "add it to instruments", refusedOrder},
 	{"not open", Pages, "the venue's trading day had ended", "send the order on the next one", refusedOrder},
 	{

@@ -97,9 +97,9 @@ func (w *Target) Conclude(e OrderEnd, s *Situation) (isSetback bool) {
 func (w *Target) planRetry(e *OrderEnd, s *Situation) (final string) {
 	refused := e.Kind == orders.EventRefused
 	// unfunded is set if the cash did not suffice. On history files, it is the venue that keeps
-	// purchases within the cash, by cutting or rejecting them.
+	// purchases within the cash, by cutting or rejecting them. One that lacks volume expires.
 	unfunded := e.Weighted && s.History && e.Kind == orders.EventClosed && w.Price == 0 &&
-		(e.Cum > 0 || e.Status == orders.StatusRejected)
+		(e.Cum > 0 && e.Status != orders.StatusExpired || e.Status == orders.StatusRejected)
 	switch {
 	case e.Kind == orders.EventRepeated:
 		// After a crash, a handler has set the target again for the same event. The order from

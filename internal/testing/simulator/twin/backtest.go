@@ -56,8 +56,9 @@ func (r *Run) runBacktest(source backtest.Source, defs strategy.Defs, keys strin
 
 	cash, _ := market.NotionalOf(r.cash(), 0)
 	result, err := backtest.Run(r.t.Context(), backtest.Config{
-		Source:   source,
-		Settings: backtest.Settings{Defs: defs, Config: file, Latency: sim.PaperLatency, Cash: cash, Observer: observer},
+		Source: source,
+		// The volumes of the bars do not limit the live venue either.
+		Settings: backtest.Settings{Defs: defs, Config: file, Latency: sim.PaperLatency, Cash: cash, IgnoreVolume: true, Observer: observer},
 	})
 	r.must(err)
 	if len(result.Failures)+len(result.Trips) > 0 {

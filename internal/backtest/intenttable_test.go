@@ -3,13 +3,11 @@ package backtest
 import (
 	"math/rand/v2"
 	"testing"
-
-	"github.com/failshut/failshut/internal/util/keytable"
 )
 
 func TestIntentCountsMatchMap(t *testing.T) {
 	r, want := rand.New(rand.NewPCG(1, 2)), map[intentKey]int{}
-	c := intentCounts{others: keytable.New[intentKey, int](intentKey.hash)}
+	c := newIntentCounts()
 	for step := range 2000 {
 		key := intentKey{strategy: "abc"[r.IntN(3):]}
 		if r.IntN(5) < 2 {
