@@ -380,7 +380,7 @@ console-test: build test/console/node_modules/.package-lock.json ## Test the web
 ##@ Measure performance
 
 # bench/README.md describes each benchmark and its variables. Its target is bench-NAME.
-BENCHMARKS := go feeds instructions vectorbt build isolation process chaos owner failover cluster peers breakers
+BENCHMARKS := go feeds instructions vectorbt dividends build isolation process chaos owner failover cluster peers breakers
 COMMA := ,
 SELECTED = $(or $(strip $(subst $(COMMA), ,$(ONLY))),go)
 UNKNOWN = $(filter-out $(BENCHMARKS),$(SELECTED))
@@ -441,6 +441,10 @@ bin/vectorbt/complete:
 .PHONY: bench-vectorbt
 bench-vectorbt: build $(if $(VECTORBT),,bin/vectorbt/complete)
 	$(GO) test -vet=off -run '^$$' -bench AgainstVectorbt -benchtime $(or $(RUNS),11)x -timeout 3600s ./bench -python $(or $(VECTORBT),$(abspath bin/vectorbt/bin/python))
+
+.PHONY: bench-dividends
+bench-dividends: build
+	$(GO) test -vet=off -run '^$$' -bench Dividends -benchtime $(or $(RUNS),11)x -timeout 3600s ./bench -dividends
 
 bin/valgrind/complete:
 	micromamba create -q -y -p $(abspath bin/valgrind) -c conda-forge valgrind && touch $@

@@ -143,7 +143,7 @@ func writeWalk(b *testing.B, path string, seed uint64, n int, length time.Durati
 // backtest runs w in a new process.
 func backtest(b *testing.B, w workload) cost {
 	b.Helper()
-	args := append([]string{"backtest", "--strategy", "sma", "--fee", "0.1%", "--output", "json"}, w.Files...)
+	args := append([]string{"backtest", "--strategy", "sma", "--fee", "0.1%", "--cash", "1000000000", "--output", "json"}, w.Files...)
 	if len(w.Fast)*len(w.Slow) == 1 {
 		args = append(args, "--params", fmt.Sprintf("{fast: %d, slow: %d, qty: 100}", w.Fast[0], w.Slow[0]))
 	} else {
