@@ -37,7 +37,7 @@ func (g *Gate) Renew(in Intent, now Reading) (Permit, error) {
 		gate: g, intent: in, ticket: g.tickets, slot: n, leaf: l, limits: v.limits, asked: in.Type, reduces: reduces, renewed: true,
 		turns: l.out.turns.Load(), term: held.Term, inc: held.Incarnation, until: held.Until, charge: s.cost,
 	}
-	if err := p.Test(now); err != nil {
+	if err := p.test(now); err != nil {
 		return Permit{}, err
 	}
 	return p, nil

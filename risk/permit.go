@@ -30,7 +30,7 @@ type Permit struct {
 
 // Intent returns the order to send. It may differ from the request: a market order becomes a limit
 // order inside the price collar; see Controls.MarketBps.
-func (p *Permit) Intent() Intent { return p.intent }
+func (p Permit) Intent() Intent { return p.intent }
 
 // Reduces reports whether the order, together with the other live orders of its strategy and side,
 // could only reduce the position when it was checked.
@@ -67,7 +67,9 @@ func (p Permit) Charge() market.Notional { return p.charge }
 //
 // In REDUCE_ONLY, and for reduce-only orders, the order must still reduce the position. A replace
 // that only lowers an order's risk remains valid in CANCEL_ONLY.
-func (p *Permit) Test(now Reading) error {
+func (p Permit) Test(now Reading) error { return p.test(now) }
+
+func (p *Permit) test(now Reading) error {
 	if p.gate == nil {
 		return ErrNoPermit
 	}
@@ -113,8 +115,8 @@ func (p *Permit) expired(now Reading) bool {
 
 // Spend marks the permit as used, after making the same checks as [Permit.Test]. It succeeds at
 // most once across all copies of the permit. The venue gateway calls it as it sends the order.
-func (p *Permit) Spend(now Reading) error {
-	if err := p.Test(now); err != nil {
+func (p Permit) Spend(now Reading) error {
+	if err := p.test(now); err != nil {
 		return err
 	}
 	if !p.gate.slots[p.slot].ticket.CompareAndSwap(p.ticket, p.ticket|1) {

@@ -10,10 +10,10 @@ import (
 )
 
 func TestZeroPermitAuthorisesNothing(t *testing.T) {
-	if err := new(risk.Permit).Test(risk.Reading{}); !errors.Is(err, risk.ErrNoPermit) {
+	if err := (risk.Permit{}).Test(risk.Reading{}); !errors.Is(err, risk.ErrNoPermit) {
 		t.Fatalf("Test() error = %v, want ErrNoPermit", err)
 	}
-	if err := new(risk.Permit).Spend(risk.Reading{}); !errors.Is(err, risk.ErrNoPermit) {
+	if err := (risk.Permit{}).Spend(risk.Reading{}); !errors.Is(err, risk.ErrNoPermit) {
 		t.Fatalf("Spend() error = %v, want ErrNoPermit", err)
 	}
 }

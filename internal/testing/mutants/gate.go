@@ -45,7 +45,7 @@ var ofTheGate = []mutant{
 	{
 		id: "M26", what: "a permit is not revalidated when the order is sent",
 		file: "risk/permit.go", judges: byRisk,
-		old: `	if err := p.Test(now); err != nil {
+		old: `	if err := p.test(now); err != nil {
 		return err
 	}
 	if !p.gate`,
