@@ -452,3 +452,12 @@ func sumPositions(stocks []Stock, executions []Execution) []Position {
 	}
 	return sortedPositions(held)
 }
+
+// dropTimer forgets the latest answer timer if it belongs to id, which has its answer, so that a tick
+// need not look the order up. A timer that is due stays, because tick may be iterating over it.
+func (m *Manager) dropTimer(id market.ClOrdID) {
+	last := len(m.timers) - 1
+	if last >= 0 && m.timers[last].id == id && m.timers[last].due > m.now.Mono {
+		m.timers = m.timers[:last]
+	}
+}

@@ -151,6 +151,9 @@ func (m *Manager) emit(e *Event) {
 	case e.Kind == EventRejected && (e.Reason == ReasonVenue || e.Reason == ReasonBusiness):
 		m.deps.Gate.Count(risk.Rejected, e.Strategy, m.now)
 	}
+	if e.Kind == EventClosed {
+		m.dropTimer(e.Order)
+	}
 	if e.Status == StatusCanceled {
 		m.iocs.explain(e, m.now.Mono)
 	}

@@ -204,10 +204,8 @@ func newTally(c *cursor) tally {
 	}
 	named := &c.pass.symbols[c.symbol]
 	return tally{
-		Series: Series{
-			Symbol: c.Symbol, Venue: c.file.venue, Kind: c.Kind, Start: start, End: start, Tick: cent, Lot: market.Unit,
-			ZoneAssumed: c.file.needsZone(), Derivative: c.file.isDerivative(named), Multiplier: named.multiplier,
-		},
+		Symbol: c.Symbol, Venue: c.file.venue, Kind: c.Kind, Start: start, End: start, Tick: cent, Lot: market.Unit,
+		ZoneAssumed: c.file.needsZone(), Derivative: c.file.isDerivative(named), Multiplier: named.multiplier,
 		first: c.stamp, last: c.stamp, firstOffset: c.offset, lastOffset: c.offset,
 		sized: c.Kind == Bars && (c.file.columns == nil || c.file.columns["volume"] != ""),
 		file:  c.file, actions: actionTally{pending: c.file.options.Actions.of(c)},

@@ -319,7 +319,9 @@ func (a *cashAccount) fund(bars []closedBar) {
 		if a.budgets != nil {
 			a.budgets.revalue(&a.holdings[b.series.contract], b.Open)
 		}
-		if a.mark(b.series.contract, b.Open); b.series.venue.ExpectOpen(b.Bar) {
+		a.mark(b.series.contract, b.Open)
+		if b.series.venue.HasOrders(b.Instrument) {
+			b.series.venue.ExpectOpen(b.Bar)
 			ordered = append(ordered, b)
 		}
 	}

@@ -51,6 +51,7 @@ type runner struct {
 	result      Result
 
 	sys      *actors.System
+	epoch    market.Timestamp // when the monotonic time of a virtual clock is 0; 0 with a real clock
 	node     *node.Node
 	venues   paperVenues
 	channel  channel
@@ -109,6 +110,7 @@ func (r *runner) start(ctx context.Context, recorded []market.Instrument, c chan
 	if r.sys, err = actors.New(node.SystemConfig("replay", clock, actors.Deterministic(), r.settings.Seed, log)); err != nil {
 		return err
 	}
+	r.epoch = market.StampOf(r.sys.TimeOf(0))
 	r.channel, r.result.WithData = c, recorded
 	if err = r.build(log, r.forData); err == nil {
 		err = r.node.Start(ctx)
@@ -181,7 +183,12 @@ func (r *runner) forData(m *memNode) {
 	m.hooks, m.env.Calls = r.hooks(), r.callOptions()
 }
 
-func (r *runner) now() market.Timestamp { return market.StampOf(r.sys.Now()) }
+func (r *runner) now() market.Timestamp {
+	if r.epoch != 0 {
+		return r.epoch + market.Timestamp(r.sys.Mono())
+	}
+	return market.StampOf(r.sys.Now())
+}
 
 // configureVenue applies the slippage and cash of the settings to a paper venue.
 func (r *runner) configureVenue(cfg *sim.Config) {

@@ -85,8 +85,8 @@ func TestOrdersOnBars(t *testing.T) {
 				t.Fatal(err)
 			}
 			r, err := backtest.Run(t.Context(), backtest.Config{
-				Source:   backtest.Source{Files: []string{file}, Reader: history.Options{AcceptJumps: true}},
-				Settings: backtest.Settings{Defs: defs, Strategy: "script", Latency: sim.PaperLatency, Observer: &seen},
+				Files: []string{file}, Reader: history.Options{AcceptJumps: true},
+				Defs: defs, Strategy: "script", Latency: sim.PaperLatency, Observer: &seen,
 			})
 			if err != nil || len(r.Refused) > 0 || r.Rejected > 0 || r.Open > 0 {
 				t.Errorf("error %v, refused %v, rejected %v, %d open orders", err, r.Refused, r.RejectedBy, r.Open)

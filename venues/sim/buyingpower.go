@@ -136,11 +136,13 @@ func (h *exchangeState) sumDeferred(sym int) (buys, sells market.Qty) {
 // then [PaperFeed.Bar].
 func (f *PaperFeed) AwaitsFunding() bool { return len(f.paper.core.deferred) > 0 }
 
-// ExpectOpen reports the orders that will fill at the open of b to Config.BuyingPower. It returns false
-// if no order can fill in b.
-func (f *PaperFeed) ExpectOpen(b feeds.Bar) bool {
-	c, orders := f.paper.core, f.ordersIn(b)
-	for _, o := range orders {
+// HasOrders reports whether i has an open order.
+func (f *PaperFeed) HasOrders(i market.Instrument) bool { return !f.bookOf(i).quiet() }
+
+// ExpectOpen reports the orders that will fill at the open of b to Config.BuyingPower.
+func (f *PaperFeed) ExpectOpen(b feeds.Bar) {
+	c := f.paper.core
+	for _, o := range f.ordersIn(b) {
 		if px, fills := c.priceAtOpen(o, b); fills && !o.deferred {
 			p := c.purchase(o, px)
 			p.Qty = c.withinRoom(o, p.Qty)
@@ -151,7 +153,6 @@ func (f *PaperFeed) ExpectOpen(b feeds.Bar) bool {
 			}
 		}
 	}
-	return len(orders)+len(c.inBar.midBar) > 0
 }
 
 // Fund checks the deferred orders that could fill in b, and rejects those that cannot be paid for.

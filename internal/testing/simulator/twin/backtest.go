@@ -57,8 +57,8 @@ func (r *Run) runBacktest(source backtest.Source, defs strategy.Defs, keys strin
 	cash, _ := market.NotionalOf(r.cash(), 0)
 	result, err := backtest.Run(r.t.Context(), backtest.Config{
 		Source: source,
-		// The volumes of the bars do not limit the live venue either.
-		Settings: backtest.Settings{Defs: defs, Config: file, Latency: sim.PaperLatency, Cash: cash, IgnoreVolume: true, Observer: observer},
+		Defs:   defs, Config: file, Latency: sim.PaperLatency, Cash: cash, Observer: observer,
+		IgnoreVolume: true, // the volumes of the bars do not limit the live venue either
 	})
 	r.must(err)
 	if len(result.Failures)+len(result.Trips) > 0 {
